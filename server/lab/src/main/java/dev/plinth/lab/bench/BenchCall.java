@@ -4,7 +4,7 @@ import dev.plinth.lab.load.SkippedResponses;
 import io.grpc.MethodDescriptor;
 
 /**
- * A call to make.
+ * A gRPC call that a benchmark makes and times: its method and its request.
  *
  * @param method made by {@link SkippedResponses}
  * @param kind number of the report's section that the call belongs to, from 0

@@ -10,7 +10,8 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /**
- * Everything that benchmarks take from the outside.
+ * What the commands of {@code plinth bench} take from their process, so that tests can replace it.
+ * It also runs a command's measurement, and turns failures into error messages.
  *
  * @param console standard input, output and error
  * @param directory base of relative paths

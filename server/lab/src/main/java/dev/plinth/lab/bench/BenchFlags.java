@@ -12,7 +12,11 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
-/** The flags of all benchmarks. */
+/**
+ * The flags that the commands of {@code plinth bench} inherit, such as {@code --endpoints} and
+ * {@code --clients}. Most are those of etcd's benchmark tool. The comparisons, which start their
+ * own servers, do not have them.
+ */
 final class BenchFlags {
     private static final long DIAL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long KEEP_ALIVE_NANOS = TimeUnit.MINUTES.toNanos(1);

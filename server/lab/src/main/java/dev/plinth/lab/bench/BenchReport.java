@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Prints each section as soon as it is measured, and keeps them all for the report files. Not
- * thread-safe.
+ * The report of one benchmark. It prints each {@link Section} as soon as it is measured, and keeps
+ * all sections for the CSV, HTML and perfdash files. Not thread-safe.
  */
 final class BenchReport {
     private final BenchContext context;

@@ -14,7 +14,10 @@ import io.grpc.Deadline;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 
-/** A running benchmark: its flags, connections and results. */
+/**
+ * One run of a command such as {@code bench put} against running servers. It has the flags, the
+ * open connections and the report, and starts the clients that make the calls.
+ */
 final class BenchSession implements AutoCloseable {
     private final BenchContext context;
     private final ParsedFlags flags;
@@ -104,6 +107,7 @@ final class BenchSession implements AutoCloseable {
         return clients;
     }
 
+    /** Creates the object that waits for a run and shows its progress. */
     RunProgress waiting() {
         return new RunProgress(context.console());
     }
@@ -115,6 +119,7 @@ final class BenchSession implements AutoCloseable {
         return flags.isOn("open-loop") ? LoadPace.steady(rate, now) : LoadPace.limited(rate, now);
     }
 
+    /** Starts all clients, which together make {@code total} calls. It does not wait for them. */
     LoadRun start(long total, LoadPace pace, GrpcCaller.Requests requests) {
         LoadRun run = new LoadRun(clock(), pace, clients, total);
         SplittableRandom seeds = new SplittableRandom(1); // Each run draws the same keys.
@@ -131,7 +136,10 @@ final class BenchSession implements AutoCloseable {
         report.add("", new Section(name, start(total, pace(), requests).await(waiting())));
     }
 
-    /** Likewise, for clients that need several requests for a call. */
+    /**
+     * Like {@link #measure}, for calls that block their thread because they consist of several
+     * requests.
+     */
     void measureBlocking(String name, LoadRun.BlockingCall call)
             throws ToolFailure, InterruptedException {
         int total = BenchFlags.count(flags, "total", 1);

@@ -16,7 +16,10 @@ import dev.plinth.walio.io.SystemClock;
 import java.nio.file.Path;
 import java.util.List;
 
-/** {@code plinth bench}, also under the name {@code benchmark}. */
+/**
+ * The main class of {@code plinth bench}, which also runs under the name of etcd's tool, {@code
+ * benchmark}. It lists the commands and runs the chosen one.
+ */
 public final class BenchTool {
     private BenchTool() {}
 

@@ -9,8 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Connections to the servers, each served by one of a few threads. They are spread evenly over the
- * endpoints. Thread-safe.
+ * The gRPC connections of a benchmark to the servers, each served by one of a few threads. They are
+ * spread evenly over the endpoints. Thread-safe.
  */
 final class Connections implements AutoCloseable {
     /**

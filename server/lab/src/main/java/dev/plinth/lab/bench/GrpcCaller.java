@@ -10,7 +10,10 @@ import io.grpc.MethodDescriptor.MethodType;
 import io.grpc.Status;
 import java.util.random.RandomGenerator;
 
-/** A client of a benchmark that makes its calls through grpc-java, with TLS and tokens. */
+/**
+ * One of the {@code --clients} of a benchmark. It makes one call at a time through grpc-java, which
+ * supports TLS and tokens, and reports each outcome to its {@link LoadRun}.
+ */
 final class GrpcCaller extends LoadRun.Client {
     /** Supplies the calls. */
     @FunctionalInterface

@@ -4,8 +4,8 @@ import com.google.protobuf.ByteString;
 import java.util.random.RandomGenerator;
 
 /**
- * Generates the same keys and values as etcd's tool. A key is a buffer of zeros that starts with
- * its number as a zig-zag varint. Values are random bytes.
+ * Generates the same keys and values as etcd's benchmark tool. A key is a buffer of zeros that
+ * starts with its number as a zig-zag varint. Values are random bytes.
  */
 final class Keys {
     private Keys() {}

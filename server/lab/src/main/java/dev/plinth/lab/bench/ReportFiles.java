@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Writes the results to files, for other programs and for browsers.
+ * Writes the results of a benchmark as CSV, as an HTML page, or as JSON for perfdash.
  *
  * @param command the names of the program and the command, without flags: {@code benchmark put}
  */

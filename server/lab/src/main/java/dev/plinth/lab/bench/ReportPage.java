@@ -11,8 +11,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * The report as a self-contained HTML page with the figures, a percentile curve and the throughput
- * of each second. It follows the reader's light or dark theme.
+ * The report of a benchmark as a self-contained HTML page with the figures, a percentile curve and
+ * the throughput of each second. It follows the reader's light or dark theme.
  */
 record ReportPage(String command, List<Section> sections) {
     private static final double MILLI = 1e6;

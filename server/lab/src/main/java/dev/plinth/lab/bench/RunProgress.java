@@ -7,7 +7,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/** Waits for a run to finish, and shows a progress bar on a terminal. */
+/** Waits until a benchmark's calls are finished, and shows a progress bar on a terminal. */
 record RunProgress(Console console) implements LoadRun.Progress {
     private static final long REDRAW_MILLIS = 100;
 

@@ -4,7 +4,7 @@ import dev.plinth.tools.load.Latencies;
 import dev.plinth.tools.load.LoadResult;
 
 /**
- * A section of a report, for one kind of call.
+ * A section of a benchmark's report: the latencies and the rate of one kind of call.
  *
  * @param name what was measured, in one to three words
  * @param elapsedNanos from the start of the first call to the end of the last

@@ -25,7 +25,11 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLongArray;
 
-/** {@code bench watch}, {@code watch-latency} and {@code watch-get}. */
+/**
+ * The watch benchmarks of etcd's tool. {@code bench watch} measures how fast watchers open and how
+ * many events arrive per second, {@code watch-latency} the time from a put to its event, and {@code
+ * watch-get} reads while many watchers catch up.
+ */
 record WatchCommands(BenchContext context) {
     private static final ByteString VALUE = ByteString.copyFromUtf8("data");
 

@@ -28,8 +28,8 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watch streams with many watchers each. A stream belongs to the thread of its connection.
- * Responses are not decoded into objects: only their events are counted.
+ * The watch streams of {@link WatchCommands}, with many watchers each. A stream belongs to the
+ * thread of its connection. Responses are not decoded into objects: only their events are counted.
  */
 final class WatchStreams implements AutoCloseable {
     private static final MethodDescriptor<WatchRequest, Response> WATCH =

@@ -6,7 +6,11 @@ import dev.plinth.lab.tables.ComparisonTable.Figure;
 import dev.plinth.tools.load.Latencies;
 import java.util.List;
 
-/** Measurements of a follower that catches up. Figures that were not measured are NaN. */
+/**
+ * The results of one round of {@code bench catch-up}: how a follower that catches up affects the
+ * latency of puts and the memory of the members. {@link CatchUpCommand} fills in the fields.
+ * Figures that were not measured are NaN.
+ */
 final class CatchUp {
     static final List<Figure<CatchUp>> FIGURES =
             List.of(
@@ -55,7 +59,7 @@ final class CatchUp {
     /** When the follower came back after a moment and had missed almost nothing. */
     Times inStep = Times.UNKNOWN;
 
-    /** When the follower came back and had missed all those writes. */
+    /** When the follower came back and had missed the writes of {@code --behind}. */
     Times catchingUp = Times.UNKNOWN;
 
     double failures = NaN;
@@ -70,10 +74,12 @@ final class CatchUp {
 
     double followerDuring = NaN;
 
+    /** The ratio of the p99 during the catch-up to the p99 with all members up. */
     double delay() {
         return catchingUp.p99() / undisturbed.p99();
     }
 
+    /** The ratio of the p99 during the catch-up to the p99 while the follower was away. */
     double delayToAway() {
         return catchingUp.p99() / away.p99();
     }

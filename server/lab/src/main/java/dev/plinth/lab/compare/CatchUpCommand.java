@@ -17,7 +17,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Measures what a follower costs the others while it catches up after a long absence. */
+/**
+ * {@code bench catch-up}: measures what a follower costs the other members while it catches up
+ * after a long absence.
+ */
 final class CatchUpCommand extends PeerMeasurement {
     private static final double MEBI = 1 << 20;
 

@@ -16,18 +16,23 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
- * Updates objects of 1 to 100 KB at a steady rate. Like Kubernetes, it regularly compacts the
- * history up to the revision of the time before.
+ * The case {@code churn} of {@code bench scale}, which shows whether the database file keeps
+ * growing. It updates objects of 1 to 100 KB at a steady rate. Like Kubernetes, it compacts the
+ * history after each interval, up to the revision at which that interval began.
  */
 final class Churn {
     private static final int BYTES_MIN = 1000;
     private static final int BYTES_MAX = 100_000;
     private static final int LOAD_CLIENTS = 16;
 
-    /** Each tenfold range of sizes is equally likely. */
+    /** The mean size of an object. Sizes are spread evenly on a logarithmic scale. */
     static final long MEAN_BYTES =
             (long) ((BYTES_MAX - BYTES_MIN) / Math.log((double) BYTES_MAX / BYTES_MIN));
 
+    /**
+     * The revision at some time, the bytes of all current objects then, and the bytes of all puts
+     * until then.
+     */
     private record Moment(long revision, long liveBytes, long writtenBytes) {}
 
     private final PeerCluster peer;

@@ -12,7 +12,10 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.BooleanSupplier;
 
-/** The rate of puts before and during a compaction, and how long that takes. */
+/**
+ * One round of the case {@code compaction} of {@code bench scale}: the puts per second before and
+ * during a compaction, and how long the compaction takes.
+ */
 record CompactionRates(double before, double during, double seconds) {
     static final List<Figure<CompactionRates>> FIGURES =
             List.of(
@@ -21,7 +24,10 @@ record CompactionRates(double before, double during, double seconds) {
                     new Figure<>("meanwhile to before", each -> each.during / each.before, true),
                     new Figure<>("compaction, s", CompactionRates::seconds));
 
-    /** How often the clients look whether they are done. */
+    /**
+     * The puts run in slices of this length. After each slice, the measurement checks whether it is
+     * over.
+     */
     private static final Duration SLICE = Duration.ofMillis(200);
 
     /** Makes puts for some time. */

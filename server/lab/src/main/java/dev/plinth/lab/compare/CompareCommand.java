@@ -26,8 +26,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Starts the peers, which are the servers to compare, on the same disk. Warms them up, and measures
- * them in turn, round by round.
+ * {@code bench compare}: compares the throughput and the latency of servers. It starts the peers,
+ * which are the servers to compare, on the same disk, warms them up, and measures them in turn,
+ * round by round.
  */
 final class CompareCommand extends PeerMeasurement {
     private final Conditions conditions;
@@ -243,7 +244,7 @@ final class CompareCommand extends PeerMeasurement {
         }
     }
 
-    /** Returns the number of calls to measure. */
+    /** Prepares a server for {@code --cold}, and returns the number of calls to measure. */
     private long prepareCold(ThroughputRunner runner, PeerCluster peer)
             throws IOException, InterruptedException {
         // Reads need data. Writing it warms the server up, so restart it.

@@ -8,9 +8,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ToDoubleFunction;
 
-/** Comparisons as an HTML page, each with a table and charts of its rounds. */
+/**
+ * Writes the HTML page of {@code bench compare --html}. Each measured load gets a table, and charts
+ * of its rounds.
+ */
 final class ComparisonPage {
-    /** A page has no more colours. The table shows the other servers, too. */
+    /**
+     * A chart shows at most this many servers, because the page has no more colours. The table
+     * shows all servers.
+     */
     private static final int LINES_MAX = 4;
 
     private ComparisonPage() {}

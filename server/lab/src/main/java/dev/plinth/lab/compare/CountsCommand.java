@@ -18,7 +18,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Counts the copies, objects and context switches of a put, and compares them with limits. */
+/**
+ * {@code bench counts}: counts how often a put copies its value, how many objects it allocates and
+ * how many context switches it causes, and compares these counts with limits.
+ */
 final class CountsCommand extends PeerMeasurement {
     private static final int MEMBERS = 3;
     private static final String JAVA_OPTIONS = "PLINTH_JAVA_OPTS";

@@ -14,7 +14,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/** Measures how long command line clients take for a get, from their start to their exit. */
+/**
+ * {@code bench ctl}: measures how long command line clients take for a get, from their start to
+ * their exit.
+ */
 final class CtlCommand extends PeerMeasurement {
     private static final Flag CLIENT =
             Flag.repeated(

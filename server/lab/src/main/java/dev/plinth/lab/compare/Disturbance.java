@@ -7,16 +7,17 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * The paced puts of one round, without and with some other work of the server.
+ * The latencies of puts at a steady rate, without and with some other work of the server, such as a
+ * compaction. This is one round of {@code bench disturbance}.
  *
  * @param undisturbed the puts shortly before
  * @param during the puts that were due during the work
  * @param seconds how long the work took
- * @param size how much work it was; see {@link Cause}
+ * @param size how much work it was, in the unit that its {@link Cause} names
  */
 record Disturbance(Latencies undisturbed, Latencies during, double seconds, double size) {
 
-    /** The work. */
+    /** The kinds of work that disturb the puts. */
     enum Cause {
         SNAPSHOT("while a client reads snapshots", "size of the database file, MiB"),
         COMPACTION("during a compaction", "freed in the database file, MiB"),

@@ -23,7 +23,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Measures how much maintenance and a follower's catch-up delay puts. */
+/**
+ * {@code bench disturbance}: measures how much puts are delayed by maintenance, and by a follower
+ * that catches up.
+ */
 final class DisturbanceCommand extends PeerMeasurement {
     private static final double MEBI = 1 << 20;
     private static final int WARM_UP_CLIENTS = 64;
@@ -133,7 +136,10 @@ final class DisturbanceCommand extends PeerMeasurement {
         }
     }
 
-    /** One history serves all kinds of maintenance, because writing it takes longer than they. */
+    /**
+     * Writes history, and measures each kind of maintenance once. All kinds use the same history,
+     * because writing it takes longer than the maintenance does.
+     */
     private Map<Cause, Disturbance> maintain(PeerCluster peer)
             throws IOException, InterruptedException {
         Map<Cause, Disturbance> round = new EnumMap<>(Cause.class);
@@ -224,7 +230,10 @@ final class DisturbanceCommand extends PeerMeasurement {
         }
     }
 
-    /** Comes before the writes of a round, whose aftermath would make the quotient look better. */
+    /**
+     * Measures the puts without other work. It must come before the writes of a round: their
+     * aftermath would slow these puts down, and the disturbance would look smaller.
+     */
     private Latencies undisturbed(PeerCluster peer, int perSecond)
             throws IOException, InterruptedException {
         try (PacedPuts puts = new PacedPuts(peer.leader(), perSecond, small.value())) {

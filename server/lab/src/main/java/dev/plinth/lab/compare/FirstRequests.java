@@ -42,8 +42,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * How long a server takes to start, and then for its first request of each kind. The requests are
- * made in the order of the fields, so the first one also pays for what all of them need.
+ * How long a server takes to start, and then for its first request of each kind. {@code bench
+ * compare --cold} prints these times, and {@code plinth train} makes the same requests. The
+ * requests are made in the order of the fields, so the time of the transaction also includes the
+ * connection and the code that all requests need.
  */
 public record FirstRequests(
         double startMillis,
@@ -175,7 +177,10 @@ public record FirstRequests(
         }
     }
 
-    /** Uses {@link HttpURLConnection}, the only HTTP client in a release's Java runtime. */
+    /**
+     * Posts a range request to the JSON gateway, and drops the response. It uses {@link
+     * HttpURLConnection}, the only HTTP client in a release's Java runtime.
+     */
     static void readAsJson(String endpoint, String request) throws IOException {
         URL url = URI.create("http://" + endpoint + "/v3/kv/range").toURL();
         HttpURLConnection connection = (HttpURLConnection) url.openConnection();

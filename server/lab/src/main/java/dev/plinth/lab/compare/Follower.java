@@ -15,19 +15,20 @@ import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A follower that is taken away for a while and then catches up.
+ * A follower in a measured cluster, which a benchmark stops or suspends for a while, so that it has
+ * to catch up afterwards.
  *
  * @param process the follower
  * @param leader the member that it follows
  * @param isPaused true if it is suspended while it is away, false if it is stopped
  */
 record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
-    /** The size of a cluster that goes on without one member. */
+    /** The smallest cluster that keeps working without one member. */
     static final int MEMBERS = 3;
 
     private static final long CATCH_UP_LIMIT_SECONDS = 300;
 
-    /** One of the current followers. */
+    /** Picks one of the current followers. */
     static Follower of(PeerCluster cluster, boolean isPaused) throws IOException {
         PeerProcess leader = cluster.leadingMember();
         PeerProcess follower =
@@ -67,7 +68,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
         ClosedLoop.put(leader.endpoint(), 8, requests, 16, count).requireNoFailure();
     }
 
-    /** Returns when the follower has caught up. */
+    /** Resumes or restarts the follower, and returns when it has caught up. */
     void bringBack() throws IOException, InterruptedException {
         if (isPaused) {
             process.resume();

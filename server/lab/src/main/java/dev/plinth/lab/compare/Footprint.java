@@ -7,8 +7,9 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * What one of the compared servers needs for a large key space. A megabyte is 10^6 bytes. Figures
- * that were not measured are NaN.
+ * The results of one round of {@code bench footprint}: the memory and time that one server needs
+ * for a large key space. {@link FootprintCommand} fills in the fields, and {@link #FIGURES} says
+ * what each means. A megabyte is 10^6 bytes. Figures that were not measured are NaN.
  */
 final class Footprint {
     static final List<Figure<Footprint>> FIGURES =

@@ -23,8 +23,9 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * Measures memory, restarts, long lists and watch fan-out with a large key space. All peers, which
- * are the servers to compare, finish a step one after the other before the next step starts.
+ * {@code bench footprint}: measures memory, restarts, long lists and watch fan-out with a large key
+ * space. All peers, which are the servers to compare, finish a step one after the other before the
+ * next step starts.
  */
 final class FootprintCommand extends PeerMeasurement {
     private static final double MEGA = 1e6;

@@ -26,7 +26,11 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Compares servers as users run them: a cluster with TLS, called by etcd's Go client. */
+/**
+ * {@code bench go-client}: compares servers as users run them, as clusters with TLS that etcd's Go
+ * client calls. A <em>round</em> measures one load once. A <em>run</em> starts new servers, and has
+ * all rounds of all loads.
+ */
 final class GoClientCommand extends PeerMeasurement {
     /** The shortest and the longest time that {@code ctl doctor} looks back. */
     private static final int SINCE_SECONDS_MIN = 10;
@@ -48,7 +52,10 @@ final class GoClientCommand extends PeerMeasurement {
     private final RatioFiles ratioFiles;
     private final Ratios ratios = new Ratios();
 
-    /** What a cluster does in its first seconds after a restart. */
+    /**
+     * The results of one round of {@code --restarted}: how a cluster does in its first seconds
+     * after a restart.
+     */
     private record Restart(
             double readySeconds,
             double cpuSeconds,
@@ -282,8 +289,11 @@ final class GoClientCommand extends PeerMeasurement {
     }
 
     /**
-     * @param sinceSeconds how far the members may look back without finding the calls of other
-     *     loads
+     * Measures one round, and prints the causes of its slow calls if {@code --slow-calls} asks for
+     * them.
+     *
+     * @param sinceSeconds how far {@code ctl doctor} may look back without finding the calls of
+     *     other loads
      */
     private GoLoad.Round round(PeerCluster peer, Case with, int sinceSeconds)
             throws IOException, InterruptedException {

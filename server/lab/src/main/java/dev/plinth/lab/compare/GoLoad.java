@@ -26,7 +26,7 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     public static final Flag PROGRAM =
             Flag.text("go-load", ".peers/bin/go-load", "The program that makes the calls");
 
-    /** Its first line. */
+    /** The line that go-load prints first, when its connections are open. */
     public static final String STARTED = "started";
 
     /** The loads. Updates are transactions with a guard, as an API server sends them. */
@@ -104,11 +104,15 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
         return run(peer, flags + " -seconds " + seconds);
     }
 
-    /** Starts it with flags that are separated by spaces. The caller must end it. */
+    /** Starts go-load with flags that are separated by spaces. The caller must end the process. */
     public Process start(PeerCluster peer, String flags) throws IOException {
         return new ProcessBuilder(command(peer, flags)).redirectError(Redirect.INHERIT).start();
     }
 
+    /**
+     * Runs go-load to its end. Its result line has the number of calls, their seconds, and the p50
+     * and p99 in milliseconds. The next line has the p99.9.
+     */
     private Round run(PeerCluster peer, String flags) throws IOException, InterruptedException {
         Process process = start(peer, flags);
         try (BufferedReader output = process.inputReader(StandardCharsets.UTF_8)) {

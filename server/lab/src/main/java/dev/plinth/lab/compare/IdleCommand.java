@@ -15,7 +15,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Measures the memory of a member that has just started and has no data and no clients. */
+/**
+ * {@code bench idle}: measures the memory of a member that has just started and has no data and no
+ * clients.
+ */
 final class IdleCommand extends PeerMeasurement {
     private static final List<Figure<Resident>> FIGURES =
             List.of(

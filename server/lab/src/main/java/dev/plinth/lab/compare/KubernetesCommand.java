@@ -23,8 +23,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Measures servers under the load of a Kubernetes cluster: either peers, which are servers to
- * compare that this command starts, or one cluster that is running already.
+ * {@code bench kubernetes}: measures servers under the load of a Kubernetes cluster. It measures
+ * either peers, which are servers to compare that this command starts, or one cluster that is
+ * running already.
  */
 final class KubernetesCommand extends PeerMeasurement {
     private static final double OBJECTIVE_MILLIS = 1000;

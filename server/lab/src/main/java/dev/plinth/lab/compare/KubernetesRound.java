@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * One round under the load of a Kubernetes cluster.
+ * The results of one server in one round of {@code bench kubernetes}.
  *
  * @param seconds for how many seconds new requests were started
  * @param cpuSeconds of all members; NaN if unknown

@@ -18,7 +18,12 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
-/** Measures how much a greedy client slows down a polite one, and what it loses itself. */
+/**
+ * {@code bench neighbour}: measures how fairly a server treats two clients. The <em>polite</em>
+ * client makes 50 updates a second, and the <em>hog</em> makes as many calls as it can. The command
+ * measures how much the hog slows down the polite client, and how much of its own rate the hog
+ * keeps.
+ */
 final class NeighbourCommand extends PeerMeasurement {
     private static final String POLITE = "-work update -clients 8 -rate 50 -prefix /polite/";
 
@@ -43,6 +48,7 @@ final class NeighbourCommand extends PeerMeasurement {
         }
     }
 
+    /** The results of both clients, each alone and beside the other. */
     private record Round(
             GoLoad.Round politeAlone,
             GoLoad.Round polite,

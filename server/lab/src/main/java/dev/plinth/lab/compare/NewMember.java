@@ -18,11 +18,17 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** Replaces a follower with a member that has no data, while clients write. */
+/**
+ * The case {@code new-member} of {@code bench scale}. It replaces a follower with a member that has
+ * no data, while clients write.
+ */
 final class NewMember {
     private static final double MEBI = 1 << 20;
 
     /**
+     * The results of adding the member once.
+     *
+     * @param mebibytes size of the database
      * @param seconds from the start of the process until it has everything and serves
      * @param copySeconds for a durable copy of the database to the new member's disk
      */

@@ -21,10 +21,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster under test, with all members on this machine. Resource usage is the sum of all members.
+ * A running cluster of one <em>peer</em>, which is one of the servers that a benchmark compares.
+ * All members are processes on this machine. The figures of CPU time and memory are the sums of all
+ * members.
  */
 public final class PeerCluster implements AutoCloseable {
-    /** For clients, for peers, and for the delayed link in front of that one. */
+    /**
+     * One port for clients, one for the other members, and one for the delayed link that forwards
+     * to the second port.
+     */
     private static final int PORTS_PER_MEMBER = 3;
 
     static final int STATUS_LIMIT_SECONDS = 30;
@@ -74,8 +79,10 @@ public final class PeerCluster implements AutoCloseable {
     }
 
     /**
-     * @param hasOwnHosts gives each member a loopback address of its own, which needs ideal
-     *     conditions
+     * Starts a new cluster like the method above.
+     *
+     * @param hasOwnHosts gives each member a loopback address of its own, which does not work with
+     *     TLS or delayed links
      */
     static PeerCluster start(
             String name,
@@ -85,7 +92,7 @@ public final class PeerCluster implements AutoCloseable {
             Conditions conditions,
             boolean hasOwnHosts)
             throws IOException, InterruptedException {
-        // The last ones are for a replica.
+        // The extra ports are for addReplica.
         FreePorts ports = FreePorts.reserve(PORTS_PER_MEMBER * (members + 1));
         // In memory, so that a server's log does not count as bytes that it wrote to the disk.
         Path memory = Path.of("/dev/shm");

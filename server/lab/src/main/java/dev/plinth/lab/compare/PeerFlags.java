@@ -14,7 +14,11 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The flags that name the servers to compare, common to all commands that start them. */
+/**
+ * Reads {@code --peer} and {@code --dir}, and starts the servers that they name. A <em>peer</em> is
+ * one of the servers to compare: a name, and the command that starts a member. All comparisons of
+ * {@code plinth bench} start their servers here.
+ */
 public final class PeerFlags {
     private static final long LARGE_QUOTA_BYTES = 32L << 30;
     private static final int KUBEADM_SNAPSHOT_COUNT = 10_000;

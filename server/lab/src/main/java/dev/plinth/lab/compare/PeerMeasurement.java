@@ -17,7 +17,8 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * A measurement of servers, which it calls peers. It prints tables to the standard output and
+ * The base class of the commands of {@code plinth bench} that start servers and compare them. Each
+ * of these servers is called a <em>peer</em>. A command prints tables to the standard output and
  * progress to the standard error.
  */
 public abstract class PeerMeasurement {
@@ -33,7 +34,10 @@ public abstract class PeerMeasurement {
         PeerMeasurement of(Console console, ParsedFlags flags) throws CommandFailure;
     }
 
-    /** A command that starts its peers itself. Its help ends with an example. */
+    /**
+     * Creates a command with the flags {@code --peer} and {@code --dir}, and adds an example to its
+     * help.
+     */
     public static Command withPeers(String name, String summary, String help) {
         String peers = " --peer etcd=/usr/bin/etcd --peer 'plinth=./plinth server'";
         return new Command(name, summary)

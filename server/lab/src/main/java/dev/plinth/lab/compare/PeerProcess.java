@@ -22,7 +22,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A server under test: a new member on loopback, with its resource usage according to the kernel.
+ * The process of one member of a {@link PeerCluster}, which a benchmark measures. This class stops
+ * and restarts the member, and reads its CPU time and memory from {@code /proc}.
  */
 public final class PeerProcess extends MemberProcess {
     private static final String READY = "ready to serve client requests";
@@ -136,8 +137,8 @@ public final class PeerProcess extends MemberProcess {
     }
 
     /**
-     * Like {@link #restart}, while clients are timed instead of the start. It looks at the log
-     * seldom, because that takes processor time from the servers.
+     * Restarts the server like {@link #restart}, for a benchmark that times the clients and not the
+     * start. It reads the log less often, because reading takes processor time from the servers.
      */
     public void restartUntimed() throws IOException, InterruptedException {
         stop();
@@ -145,6 +146,9 @@ public final class PeerProcess extends MemberProcess {
         awaitAll(List.of(this), PeerProcess::isReadyAfterPause, START_LIMIT, LOG_LINES);
     }
 
+    /**
+     * Sleeps, so that the caller polls less often, and then returns whether the member is ready.
+     */
     private boolean isReadyAfterPause() throws InterruptedException {
         Thread.sleep(UNTIMED_POLL);
         return hasLogged(READY);

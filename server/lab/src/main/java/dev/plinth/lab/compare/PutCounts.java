@@ -16,7 +16,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** What one put costs a cluster. */
+/**
+ * What one put costs a cluster, as {@code bench counts} measures it. Each count is divided among
+ * the methods or threads that caused it. One copy means that all bytes of the value were copied
+ * once.
+ */
 record PutCounts(
         Tally leaderCopies,
         Tally followersCopies,
@@ -42,11 +46,16 @@ record PutCounts(
 
     private static final int VALUE_BYTES = 4096;
 
-    /** A flush every 100 ms would make each put of a slow machine pay for more flushes. */
+    /**
+     * Members flush after this many puts. If they flushed every 100 ms, a slow machine would count
+     * more flushes for each put.
+     */
     static final int PUTS_PER_FLUSH = 30;
 
     private static final int KEYS = 100;
     private static final int PUTS_PER_SECOND = 300;
+
+    /** Fills the values whose copies {@link CopyCounter} does not count. */
     private static final byte UNMARKED = 'v';
 
     /** Members pack and flush a value many entries after its put. */
@@ -149,6 +158,9 @@ record PutCounts(
                 puts);
     }
 
+    /**
+     * Subtracts what idle members do in the same time, and divides the rest by the number of puts.
+     */
     private static Tally perPut(Tally whileBusy, Span busy, Tally whileIdle, Span idle, int puts) {
         double share = (double) busy.length().toNanos() / idle.length().toNanos();
         return whileBusy.plus(whileIdle.times(-share)).times(1.0 / puts);

@@ -21,7 +21,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Measures what watchers on a replica cost the leader. */
+/**
+ * {@code bench replica}: measures how much CPU time watchers cost the leader if they use a replica,
+ * which is a learner that serves all calls.
+ */
 final class ReplicaCommand extends PeerMeasurement {
     private static final int VOTERS = 3;
     private static final int KEYS = 100;
@@ -29,6 +32,7 @@ final class ReplicaCommand extends PeerMeasurement {
     private static final int CONNECTIONS = 10;
     private static final int WARM_UP_CLIENTS = 8;
 
+    /** Where the watchers are. Each place is a column of the table. */
     private enum Place {
         NOWHERE("no watchers"),
         REPLICA("on the replica"),

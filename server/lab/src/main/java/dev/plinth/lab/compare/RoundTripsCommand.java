@@ -22,14 +22,20 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
-/** Measures how many round trips between members a call takes. */
+/**
+ * {@code bench round-trips}: measures how many round trips between members a call takes. It delays
+ * the links between the members so much that other costs hardly count.
+ */
 final class RoundTripsCommand extends PeerMeasurement {
-    /** Frequent heartbeats would carry news that a call otherwise waits for. */
+    /**
+     * Heartbeats are rare, because they carry the commit index and so could shorten the wait that
+     * is measured.
+     */
     private static final int HEARTBEAT_MILLIS = 500;
 
     private static final int ELECTION_MILLIS = 10 * HEARTBEAT_MILLIS;
 
-    /** One call. */
+    /** The time of one call in round trips, and the line of the table that it belongs to. */
     private record Sample(String line, double trips) {}
 
     private final Conditions conditions;

@@ -27,8 +27,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Measures how much slower a server is with many keys than with few. Each peer runs twice, so that
- * both sizes are measured in the same round and a change of the machine's speed affects both.
+ * {@code bench scale}: measures how a server does with many keys. The help lists the cases. For the
+ * case {@code rates}, each peer runs twice, with many keys and with few, so that both sizes are
+ * measured in the same round and a change of the machine's speed affects both.
  */
 final class ScaleCommand extends PeerMeasurement {
     private static final int CONNECTIONS = 16;
@@ -36,7 +37,7 @@ final class ScaleCommand extends PeerMeasurement {
     /** More than any server needs for a key and its revision, with half-empty pages. */
     private static final long BYTES_PER_KEY = 512;
 
-    /** What a pair takes in the file besides its value. */
+    /** The bytes that a key takes in the database file, without its value. */
     private static final long STORED_KEY_BYTES = 80;
 
     /** Room for the puts of the rounds. */
@@ -113,7 +114,7 @@ final class ScaleCommand extends PeerMeasurement {
                 "--quota-backend-bytes",
                 quota + (cases.contains(Case.CHURN) ? 2 * churnBytes() : 0));
         if (cases.contains(Case.NEW_MEMBER)) {
-            // It refuses changes of a cluster whose members have only just connected.
+            // That check refuses changes of a cluster whose members have only just connected.
             peerFlags.addUnlessGiven("--strict-reconfig-check", 0);
         }
         isScattered = flags.isOn("scattered");
@@ -304,7 +305,10 @@ final class ScaleCommand extends PeerMeasurement {
                 count);
     }
 
-    /** Fails now rather than after a long load. */
+    /**
+     * Throws if the disk is too small for the keys, so that the command fails now and not after a
+     * long load.
+     */
     private static void requireSpace(PeerFlags.Running running, long bytesPerPeer)
             throws IOException {
         // Pages are about four fifths full.
@@ -368,7 +372,10 @@ final class ScaleCommand extends PeerMeasurement {
                 rate(workload, small, few, each), rate(workload, large, isHot ? few : many, each));
     }
 
-    /** Keys in the order of the load would be neighbours in the file, and so in the caches. */
+    /**
+     * Makes requests for random keys. Keys in the order of the load would be neighbours in the
+     * file, and so in the caches.
+     */
     private static LongFunction<MessageLite> scattered(Workload workload, Workload.Requests keys) {
         RandomGenerator random = new SplittableRandom();
         return _ -> workload.request(keys, random.nextInt(keys.keySpace()));

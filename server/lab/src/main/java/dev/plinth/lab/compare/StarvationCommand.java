@@ -14,7 +14,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Measures how late watch events arrive while other clients list all keys over and over. */
+/**
+ * {@code bench starvation}: measures how late watch events arrive while other clients list all keys
+ * over and over. {@link WatchUnderLists} is the load.
+ */
 final class StarvationCommand extends PeerMeasurement {
     private final PeerFlags peerFlags;
     private final int keys;

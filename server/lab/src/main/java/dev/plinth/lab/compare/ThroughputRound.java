@@ -3,7 +3,7 @@ package dev.plinth.lab.compare;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.util.List;
 
-/** The figures of one of the compared servers in one round. */
+/** The results of one server in one round of {@code bench compare}. */
 record ThroughputRound(
         double perSecond,
         double p50Millis,

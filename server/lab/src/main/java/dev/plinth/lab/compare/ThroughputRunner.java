@@ -7,10 +7,11 @@ import java.io.IOException;
 import java.util.function.Consumer;
 
 /**
- * Measures peers, the servers to compare, under a given load.
+ * One load of {@code bench compare}. It warms a server up with this load, and measures single
+ * rounds of it.
  *
  * @param requests supplies keys and values
- * @param connections maximum number that they share
+ * @param connections maximum number of connections, which the clients share
  * @param seconds approximate length of a round
  * @param warmUp calls before the first round
  */

@@ -36,8 +36,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Measures one watcher while other clients list all keys over and over: some through gRPC on the
- * watcher's connection, some through HTTP with JSON on the same port.
+ * The load of {@code bench starvation}. It measures one watcher while other clients list all keys
+ * over and over: some through gRPC on the watcher's connection, some through HTTP with JSON on the
+ * same port.
  *
  * <p>Puts are sent at a fixed rate, no matter whether earlier ones have been answered. Each value
  * is the time of sending, and the latency is the time from then until the watcher receives the

@@ -19,7 +19,10 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 
-/** Measures how many events per second reach many watchers, and what they cost the server. */
+/**
+ * {@code bench watches}: measures how many events per second reach many watchers, and how much CPU
+ * time they cost the server.
+ */
 final class WatchesCommand extends PeerMeasurement {
     private static final int STREAMS = 100;
     private static final int CONNECTIONS = 10;

@@ -9,7 +9,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * How the measured members run.
+ * The conditions under which a benchmark runs the members that it starts: TLS, limits of CPU time
+ * and disk writes, and a delay between the members.
  *
  * @param isSecure whether clients and peers use mutual TLS
  * @param milliCores CPU limit of each member, in thousandths of a core; 0 for none
@@ -26,7 +27,10 @@ public record Conditions(boolean isSecure, int milliCores, int diskWrites, Durat
     private static final Pattern CORES =
             Pattern.compile("(\\d{1,4}(?:\\.\\d{1,3})?|\\.\\d{1,3})|(\\d{1,7})m");
 
-    /** The flags of a command that lets the user choose the conditions. */
+    /**
+     * The flags of a command that lets the user choose the conditions. {@code isSecure} is the
+     * default of {@code --tls}.
+     */
     public static Flag[] flags(boolean isSecure) {
         return new Flag[] {
             Flag.bool("tls", isSecure, "Use mutual TLS for clients and peers"),

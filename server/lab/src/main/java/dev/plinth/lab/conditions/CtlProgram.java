@@ -8,7 +8,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command line client that takes etcdctl's flags.
+ * Runs a command line client that takes etcdctl's flags, such as {@code plinth ctl}, against a
+ * cluster that a benchmark has started.
  *
  * @param command starts it; its words are separated by spaces
  */
@@ -33,7 +34,7 @@ public record CtlProgram(String command) {
                 new ProcessBuilder(words)
                         .redirectInput(new File("/dev/null"))
                         .redirectErrorStream(true);
-        // They are meant for the user's own cluster.
+        // These variables are meant for the user's own cluster.
         builder.environment().keySet().removeIf(name -> name.startsWith("ETCDCTL_"));
         Process process = builder.start();
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

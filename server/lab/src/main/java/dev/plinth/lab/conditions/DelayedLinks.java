@@ -37,6 +37,10 @@ public final class DelayedLinks implements AutoCloseable {
         delayNanos = roundTrip.toNanos() / 2;
     }
 
+    /**
+     * Listens at a port on loopback, and forwards each connection to the port {@code target}, with
+     * the delay.
+     */
     public void forward(int port, int target) throws IOException {
         ChannelFuture bound =
                 new ServerBootstrap()

@@ -23,7 +23,9 @@ public record LoopbackCertificate(Path certificate, Path key) {
         return make(folder, List.of("127.0.0.1"));
     }
 
-    /** Makes one for these loopback addresses. */
+    /**
+     * Makes a certificate for these loopback addresses, and writes it and its key into the folder.
+     */
     public static LoopbackCertificate make(Path folder, List<String> hosts) throws IOException {
         try {
             SelfSigned made = SelfSigned.withSmallKey(hosts, Instant.now(), new SecureRandom());

@@ -7,7 +7,10 @@ import java.nio.file.Path;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Asks a Java process for the size of its old generation. */
+/**
+ * Asks a Java process with {@code jcmd} how much of its heap's old generation is in use. {@code
+ * bench footprint} prints that.
+ */
 public final class OldGeneration {
     private static final Pattern USED =
             Pattern.compile("(?:tenured|ParOldGen).*?used (\\d+)K", Pattern.CASE_INSENSITIVE);

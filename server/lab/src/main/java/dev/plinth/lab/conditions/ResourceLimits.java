@@ -66,7 +66,7 @@ public final class ResourceLimits implements AutoCloseable {
     /** Where the kernel describes the folder's block device. */
     public static Path deviceOf(Path folder) throws IOException {
         long device = ((Number) Files.getAttribute(folder, "unix:dev")).longValue();
-        // Linux distributes both numbers over the bits like this.
+        // This is how Linux encodes the major and the minor number of a device.
         long major = (device >>> 8) & 0xfff;
         long minor = (device & 0xff) | ((device >>> 12) & 0xfff00);
         return Path.of(String.format(Locale.ROOT, "/sys/dev/block/%d:%d", major, minor));
@@ -111,7 +111,10 @@ public final class ResourceLimits implements AutoCloseable {
         }
     }
 
-    /** Version 1 has a tree for each controller. In version 2, a process is in a single group. */
+    /**
+     * Returns the group for a controller, which it creates if needed. Version 1 has a tree for each
+     * controller. In version 2, a process is in a single group.
+     */
     private Path group(String controller) throws IOException {
         if (isVersion2) {
             Files.writeString(mount.resolve("cgroup.subtree_control"), "+" + controller);

@@ -8,7 +8,10 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The flags that name a cluster which is running already. */
+/**
+ * Reads the flags with which {@code bench kubernetes} measures a cluster that is running already,
+ * and creates clients of that cluster.
+ */
 public final class RunningCluster {
     public static final Flag ENDPOINTS =
             Flag.texts(

@@ -2,7 +2,10 @@ package dev.plinth.lab.counts;
 
 import java.util.List;
 
-/** Names the place in the code that is responsible for a copy or an object. */
+/**
+ * Finds in a stack trace the method that is responsible for a copy or an allocated object. {@code
+ * bench counts --sites} lists its counts by these names.
+ */
 final class CallSites {
     private static final String EVENT_LOOP = "io.netty.util.internal.ThreadExecutorMap";
 

@@ -19,7 +19,10 @@ import java.util.function.ToLongFunction;
  * also reads them in between, and a thread that ends keeps its last reading. Thread-safe.
  */
 public final class ContextSwitches implements AutoCloseable {
-    /** Pools keep idle threads for longer. More frequent readings would show in latencies. */
+    /**
+     * The time between two readings. Thread pools keep idle threads for longer than this, so few
+     * switches are missed. More frequent readings would show in latencies.
+     */
     private static final Duration PERIOD = Duration.ofSeconds(5);
 
     private record Reading(String thread, long voluntary, long forced) {}
@@ -42,7 +45,10 @@ public final class ContextSwitches implements AutoCloseable {
         return tally(reading -> reading.voluntary + reading.forced);
     }
 
-    /** The switches of threads that had to wait. Other work on the machine adds to the rest. */
+    /**
+     * The switches that happened because a thread had to wait. Unlike the forced ones, they hardly
+     * depend on other work on the machine.
+     */
     public Tally voluntary() {
         return tally(Reading::voluntary);
     }

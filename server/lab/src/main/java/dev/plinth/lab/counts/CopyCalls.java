@@ -21,9 +21,10 @@ import java.security.ProtectionDomain;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Rewrites classes so that their bulk copies pass {@link CopyCounter}. All copies of the JDK and
- * the libraries end in one of three methods. The optimizing compiler replaces some of their callers
- * with its own code, so it must be off.
+ * Rewrites the classes of a counted JVM so that they report their bulk copies to {@link
+ * CopyCounter}. All copies of the JDK and the libraries end in one of three methods: {@code
+ * System.arraycopy}, {@code byte[].clone} and {@code Unsafe.copyMemory}. The optimizing compiler
+ * replaces some of their callers with its own code, so it must be off.
  */
 final class CopyCalls implements ClassFileTransformer {
     private static final ClassDesc COUNTER = ClassDesc.of(CopyCounter.class.getName());
@@ -55,7 +56,10 @@ final class CopyCalls implements ClassFileTransformer {
         }
     }
 
-    /** Much cheaper than parsing, and false for most classes. */
+    /**
+     * Searches a class's bytes for the names of those methods. That is much cheaper than parsing,
+     * and rules out most classes.
+     */
     private static boolean mayCopy(byte[] bytes) {
         String text = new String(bytes, StandardCharsets.ISO_8859_1);
         return text.contains("arraycopy")

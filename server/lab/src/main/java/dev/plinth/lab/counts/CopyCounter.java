@@ -9,9 +9,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sees each bulk copy of the counted JVM, and counts the bytes that belong to marked values. Keys,
- * headers and index nodes therefore do not count, and a value that is copied in pieces counts once.
- * Other copies allocate nothing here. Thread-safe.
+ * Counts how often a member copies the values of puts, for {@code bench counts}. {@link CopyCalls}
+ * makes every bulk copy in the JVM call this class. It counts only the bytes of marked values,
+ * which the benchmark has filled with {@link #MARK}. Keys, headers and index nodes therefore do not
+ * count, and a value that is copied in pieces counts once. Other copies allocate nothing here.
+ * Thread-safe.
  */
 public final class CopyCounter {
     /** A marked value consists of this byte. */
@@ -66,6 +68,10 @@ public final class CopyCounter {
         return BYTES_BY_SITE;
     }
 
+    /**
+     * Counts the bytes in long runs of the mark. It tests only every 32nd byte, which cannot miss
+     * such a run.
+     */
     private static long markedBytes(@Nullable Object base, long start, long end) {
         long marked = 0;
         for (long at = start + RUN_BYTES_MIN - 1; at < end; at += RUN_BYTES_MIN) {

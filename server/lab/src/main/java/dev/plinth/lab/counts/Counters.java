@@ -27,7 +27,11 @@ import jdk.jfr.consumer.RecordedThread;
 import jdk.jfr.consumer.RecordingFile;
 import org.jspecify.annotations.Nullable;
 
-/** Counts the copies and the objects of JVMs that were started with {@link #javaOption}. */
+/**
+ * The benchmark's side of {@link CountingAgent}. It writes the agent's jar, and asks JVMs that were
+ * started with {@link #javaOption} how many bytes they have copied and which objects they have
+ * allocated.
+ */
 public final class Counters implements AutoCloseable {
     private static final List<Class<?>> AGENT =
             List.of(CountingAgent.class, CopyCalls.class, CopyCounter.class, CallSites.class);
@@ -151,7 +155,10 @@ public final class Counters implements AutoCloseable {
                 : CallSites.of(methods);
     }
 
-    /** One class that is loaded during a count would add thousands of objects. */
+    /**
+     * Whether a method loads or links code. One class that is loaded during a count would add
+     * thousands of objects.
+     */
     private static boolean preparesCode(String method) {
         return method.endsWith(".<clinit>")
                 || method.equals("java.lang.ClassLoader.loadClass")
@@ -160,7 +167,10 @@ public final class Counters implements AutoCloseable {
                 || method.startsWith(CopyCalls.class.getName());
     }
 
-    /** The busier the machine is, the more calls are slow, and the more each examination finds. */
+    /**
+     * Whether a method belongs to the diagnosis of slow calls. Its objects depend on how busy the
+     * machine is, and so do not count.
+     */
     private static boolean examinesSlowCall(String method) {
         return method.startsWith("dev.plinth.server.diagnostics.latency.");
     }

@@ -19,8 +19,9 @@ import jdk.jfr.Recording;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Java agent in a counted JVM. It takes one request per connection on a Unix socket: a byte
- * that says what to do. The response is {@link #DONE} and the result, or the text of an error.
+ * The Java agent that {@code bench counts} loads into each member, to count copied bytes and
+ * allocated objects. It takes one request per connection on a Unix socket: a byte that says what to
+ * do. The response is {@link #DONE} and the result, or the text of an error.
  */
 public final class CountingAgent {
     static final String THREAD = "counting-agent";
@@ -68,7 +69,8 @@ public final class CountingAgent {
 
     private void rewriteClasses(Instrumentation jvm)
             throws IOException, UnmodifiableClassException {
-        // Both run once first, so that neither needs a class while that class is being loaded.
+        // The counter and the rewriter run once first, so that neither needs a class while that
+        // class is being loaded.
         CopyCounter.cloned(new byte[Byte.MAX_VALUE]);
         try (InputStream sample = Object.class.getResourceAsStream("/java/util/Arrays.class")) {
             var _ = copyCalls.rewrite(Objects.requireNonNull(sample).readAllBytes());

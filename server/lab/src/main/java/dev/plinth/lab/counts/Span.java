@@ -3,7 +3,10 @@ package dev.plinth.lab.counts;
 import java.time.Duration;
 import java.time.Instant;
 
-/** The time in which something was counted. */
+/**
+ * A period in which {@code bench counts} counted something. It includes {@code from}, but not
+ * {@code to}.
+ */
 public record Span(Instant from, Instant to) {
     public Duration length() {
         return Duration.between(from, to);

@@ -5,7 +5,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** A count, divided among the sites that caused it. */
+/**
+ * A count of copies, objects or context switches, divided among the sites that caused it. A site is
+ * the name of a method or of a thread.
+ */
 public record Tally(Map<String, Double> bySite) {
     /** Nothing counted. */
     public static final Tally NONE = new Tally(Map.of());

@@ -24,7 +24,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Measures what keyspaces cost, how fast they come up, and how much they disturb each other. */
+/**
+ * {@code bench keyspaces}: measures what keyspaces cost, how fast they start, and how much they
+ * disturb each other. The help lists the cases. Separate clusters of another server can serve as a
+ * reference.
+ */
 public final class KeyspacesCommand extends PeerMeasurement {
     private static final int MEMBERS = 3;
     private static final int VALUE_BYTES = 1000;
@@ -44,7 +48,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
         RESTART
     }
 
-    /** What a separate cluster needs. */
+    /** The resources that one separate cluster of the first peer needs, idle and under load. */
     private record Reference(String name, Usage idle, Usage loaded) {}
 
     private final Console console;
@@ -134,6 +138,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
         return runs(command, console, KeyspacesCommand::new);
     }
 
+    /** Whether the user has chosen any of these cases. */
     private boolean has(Case... some) {
         return List.of(some).stream().anyMatch(cases::contains);
     }
@@ -163,7 +168,10 @@ public final class KeyspacesCommand extends PeerMeasurement {
         }
     }
 
-    /** They run before the keyspaces, so that neither takes CPU time from the other. */
+    /**
+     * Measures the separate clusters. They end before the cluster with the keyspaces starts, so
+     * that neither takes CPU time from the other.
+     */
     private Reference measureClusters(String name) throws IOException, InterruptedException {
         List<PeerFlags.Running> started = new ArrayList<>();
         List<PeerCluster> all = new ArrayList<>();
@@ -357,7 +365,10 @@ public final class KeyspacesCommand extends PeerMeasurement {
         }
     }
 
-    /** The bar appears only on a terminal. */
+    /**
+     * Says which work begins, and returns a progress bar for it. The bar appears only on a
+     * terminal.
+     */
     private WorkProgress begin(String work) {
         progress(work);
         return WorkProgress.counting(console, "");

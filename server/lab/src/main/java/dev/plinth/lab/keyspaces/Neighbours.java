@@ -16,7 +16,11 @@ import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 
-/** Measures a polite client in one keyspace, while another keyspace is kept busy. */
+/**
+ * The case {@code neighbour} of {@code bench keyspaces}. It measures the latency of a
+ * <em>polite</em> client, which makes a few puts at a steady rate in one keyspace, while another
+ * keyspace is restored, compacted or flooded with calls.
+ */
 final class Neighbours implements AutoCloseable {
     /** Enough for a p99 within a few seconds. */
     private static final int PUTS_PER_SECOND = 200;
@@ -41,7 +45,7 @@ final class Neighbours implements AutoCloseable {
     private final PacedPuts polite;
 
     /**
-     * Starts the polite client in the first keyspace. The busy one is the newest.
+     * Starts the polite client in the first keyspace. The newest keyspace will be the busy one.
      *
      * @param time of each phase
      */

@@ -26,8 +26,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Manages keyspaces through one member. It makes the calls of {@code plinth ctl keyspace}, whose
- * process would take CPU time from the members.
+ * Creates, saves, restores and deletes keyspaces through one member, for benchmarks and for the
+ * training. It makes the same calls as {@code plinth ctl keyspace}, because starting that program
+ * would take CPU time from the members.
  */
 final class Operator implements AutoCloseable {
     /** Nothing compacts during a flood, which fills the default quota within seconds. */
@@ -85,7 +86,7 @@ final class Operator implements AutoCloseable {
         change(ChangeRequest.Action.RESTORE, keyspace, null, content);
     }
 
-    /** How many keyspaces this member leads. Asking wakes none of them. */
+    /** How many keyspaces this member leads. The request wakes no quiescent keyspace. */
     long leaderships() throws IOException {
         var request = new MemberReport.Request("", MemberReport.Detail.REPLICAS);
         return call(KeyspaceCalls.REPORT, request, MemberReport.class).replicas().stream()

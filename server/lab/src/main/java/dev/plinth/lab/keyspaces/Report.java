@@ -4,11 +4,16 @@ import dev.plinth.lab.tables.Spread;
 import java.math.BigDecimal;
 import java.util.Locale;
 
-/** A table with each target beside its figure. A figure that was not measured is NaN. */
+/**
+ * A table of {@code bench keyspaces}. Each line has a figure, perhaps a reference figure and the
+ * ratio of the two, and whether a target is met. A figure that was not measured is NaN.
+ */
 final class Report {
     private final StringBuilder text = new StringBuilder();
 
     /**
+     * Begins a table with its title and the headings of its columns.
+     *
      * @param reference the heading of the figures that the measured ones are compared with; empty
      *     for none
      */

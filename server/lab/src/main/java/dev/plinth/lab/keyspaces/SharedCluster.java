@@ -16,18 +16,23 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
 
-/** A running cluster and its keyspaces, which are numbered from 0. Each has a port. */
+/**
+ * The cluster that all keyspaces of {@code bench keyspaces} share. This class creates the
+ * keyspaces, and times how they recover from restarts and kills. Keyspaces are numbered from 0, and
+ * each has a port of its own.
+ */
 final class SharedCluster implements AutoCloseable {
     private static final Duration LIMIT = Duration.ofMinutes(3);
 
-    /** Longer than a keyspace needs to store its last put and to come to rest. */
+    /** Longer than a keyspace needs to store its last put and to become quiescent. */
     private static final Duration QUIESCENCE_TIME = Duration.ofSeconds(6);
 
     /** A member that has restarted gets its share of the leaders after half a minute. */
     private static final Duration SPREADING_LIMIT = Duration.ofSeconds(90);
 
     /**
-     * So many leaders too many are gone within one {@link #QUIESCENCE_TIME}, if they move at all.
+     * A member may lead this many keyspaces beyond its share. Such a surplus moves to the others
+     * within {@link #QUIESCENCE_TIME}, if it moves at all.
      */
     private static final int SURPLUS_LEADERS_MAX = 32;
 
@@ -41,13 +46,15 @@ final class SharedCluster implements AutoCloseable {
     private final List<FreePorts> ports = new ArrayList<>();
 
     /**
-     * After the loss of a member.
+     * The result of killing a member, with the time until each keyspace has acknowledged a put.
      *
-     * @param leaderships how many keyspaces it has led
+     * @param leaderships how many keyspaces the member has led
      */
     record Failover(long leaderships, Latencies times) {}
 
     /**
+     * Connects to all members.
+     *
      * @throws IOException if the server has no keyspaces
      */
     SharedCluster(PeerCluster cluster) throws IOException {
@@ -73,7 +80,7 @@ final class SharedCluster implements AutoCloseable {
         return "bench-" + keyspace;
     }
 
-    /** That of the member which has created the keyspace. The members take turns. */
+    /** The connection to the member that creates this keyspace. The members take turns. */
     Operator operator(int keyspace) {
         return operators.get(keyspace % operators.size());
     }
@@ -127,11 +134,13 @@ final class SharedCluster implements AutoCloseable {
     }
 
     /**
-     * The same with clients for only a few keyspaces, all at one member. Returns the time from when
-     * that member is ready until the last of them has put; zero if they all were earlier.
+     * Restarts all members, with clients for only a few keyspaces, all at one member. Returns the
+     * time from when that member is ready until the last of them has put; zero if they all were
+     * earlier.
      */
     Duration restartForFewClients() throws IOException, InterruptedException {
-        // They are far apart, so some are late in any order in which the members may start them.
+        // The numbers of these keyspaces are far apart, so some of them come late in any order in
+        // which the members may start the keyspaces.
         List<String> few =
                 IntStream.rangeClosed(1, WAITING_CLIENTS)
                         .mapToObj(client -> endpoint(client * (size() - 1) / WAITING_CLIENTS, 0))
@@ -157,7 +166,10 @@ final class SharedCluster implements AutoCloseable {
         }
     }
 
-    /** After a restart, a member may still be opening keyspaces that serve without it. */
+    /**
+     * Starts the members that are down, and waits until every member serves every keyspace. After a
+     * restart, a member may still be opening keyspaces that serve without it.
+     */
     private void awaitAllReplicas(FirstWrites writes) throws IOException, InterruptedException {
         for (PeerProcess member : members) {
             if (!member.runs()) {
@@ -171,8 +183,8 @@ final class SharedCluster implements AutoCloseable {
     }
 
     /**
-     * Returns how many keyspaces each member leads, once they are at rest. Without this wait, a
-     * kill would meet the transfers to the member that the last kill has restarted.
+     * Returns how many keyspaces each member leads, once the leaders have stopped moving. Without
+     * this wait, a kill would meet the transfers to the member that the last kill has restarted.
      */
     private List<Long> settledLeaderships() throws IOException, InterruptedException {
         long end = System.nanoTime() + SPREADING_LIMIT.toNanos();

@@ -11,17 +11,18 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Saves the main store and a keyspace with the same content, by the commands that operators use.
+ * The case {@code snapshot} of {@code bench keyspaces}. It compares how fast {@code plinth ctl}
+ * saves a snapshot of the main store and of a keyspace with the same content.
  *
  * @param ctl a command whose words are separated by spaces
  */
 record SnapshotRates(String ctl, int megabytes) {
     private static final int VALUES_PER_MEGABYTE = 10;
 
-    /** The best one counts, because the first also compiles the member's code. */
+    /** The best round counts, because the first one also compiles the member's code. */
     private static final int ROUNDS = 2;
 
-    /** Fills the main store and the newest keyspace. */
+    /** Fills the main store and the newest keyspace, and times their snapshots. */
     Report measure(PeerFlags.Running running, SharedCluster cluster)
             throws IOException, InterruptedException {
         Requests data =
@@ -44,7 +45,7 @@ record SnapshotRates(String ctl, int megabytes) {
                 .ratioAtMost("MB/s", ofMain, ofKeyspace, 2);
     }
 
-    /** In MB/s. */
+    /** Saves a snapshot with this command of ctl, and returns the rate in MB/s. */
     private double rate(String endpoint, Path file, String... command)
             throws IOException, InterruptedException {
         List<String> words = new ArrayList<>(List.of(ctl.strip().split("\\s+")));

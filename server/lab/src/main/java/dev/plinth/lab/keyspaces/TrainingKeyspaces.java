@@ -47,8 +47,8 @@ public final class TrainingKeyspaces {
         try {
             operator.restore(NAME, operator.save(NAME));
         } catch (IOException e) {
-            // A container's disk may be too small for the reserve. The cache is useful all the
-            // same.
+            // A container's disk may have less free space than a restore requires. The training is
+            // useful all the same.
             if (!String.valueOf(e.getMessage()).contains(KeyspaceCalls.NO_ROOM)) {
                 throw e;
             }

@@ -9,7 +9,8 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * What members need. A megabyte is 10^6 bytes.
+ * The memory, disk space and CPU time that some members use, for {@code bench keyspaces}. A
+ * megabyte is 10^6 bytes.
  *
  * @param memory resident megabytes with mapped files; a page that processes share counts once
  * @param anonymous resident megabytes without mapped files
@@ -19,7 +20,10 @@ import java.util.List;
 record Usage(double memory, double anonymous, double disk, double cpu) {
     private static final double MEGA = 1e6;
 
-    /** The sum of all members: their CPU time during a wait, and the rest at its end. */
+    /**
+     * Waits for some time, and returns the sum of all members: their CPU time during the wait, and
+     * their memory and disk space at its end.
+     */
     static Usage of(List<PeerCluster> clusters, Duration time)
             throws IOException, InterruptedException {
         double cpuBefore = cpuSeconds(clusters);
@@ -48,7 +52,10 @@ record Usage(double memory, double anonymous, double disk, double cpu) {
         return sum;
     }
 
-    /** A file that a member deletes meanwhile counts as empty. */
+    /**
+     * The size of a file, or of all files in a folder. A file that a member deletes meanwhile
+     * counts as empty.
+     */
     private static double bytes(File file) {
         File[] children = file.listFiles();
         if (children == null) {
@@ -65,7 +72,10 @@ record Usage(double memory, double anonymous, double disk, double cpu) {
         return new Usage(memory * factor, anonymous * factor, disk * factor, cpu * factor);
     }
 
-    /** Takes off memory and disk, but no CPU time, of which a new process needs more. */
+    /**
+     * Subtracts the memory and the disk space of the empty cluster. It does not subtract the CPU
+     * time, because the empty cluster had just started and so used more than usual.
+     */
     Usage above(Usage empty) {
         return new Usage(
                 memory - empty.memory, anonymous - empty.anonymous, disk - empty.disk, cpu);

@@ -89,8 +89,8 @@ public final class ClusterLoad implements AutoCloseable {
     private final AtomicLongArray states;
 
     /**
-     * The number of the pod in each place. There are always the same number of places; when a pod
-     * is replaced, the new one gets its place.
+     * The number of the pod in each place, which is an index of this array. There are always the
+     * same number of places; when a pod is replaced, the new one gets its place.
      */
     private final AtomicLongArray pods;
 
@@ -143,11 +143,15 @@ public final class ClusterLoad implements AutoCloseable {
         }
     }
 
+    /** Returns the API servers in turn. */
     private ApiServer next() {
         return servers.get((int) (turn.getAndIncrement() % API_SERVERS));
     }
 
-    /** Begins with the time, from which watchers compute the delay. */
+    /**
+     * Makes the value of an object. It begins with the current time, from which watchers compute
+     * the delay of its event.
+     */
     private Bytes object(int bytes) {
         ByteBuffer object = ByteBuffer.wrap(new byte[bytes]);
         object.putLong(clock.monotonicNanos());
@@ -195,7 +199,10 @@ public final class ClusterLoad implements AutoCloseable {
         }
     }
 
-    /** A server that has just started may take too long for the first requests. */
+    /**
+     * Fills a place, with several attempts, because a server that has just started may take too
+     * long for the first requests.
+     */
     private void fillPatiently(int place) {
         for (int attempt = 1; attempt < FILL_ATTEMPTS; attempt++) {
             try {
@@ -310,6 +317,7 @@ public final class ClusterLoad implements AutoCloseable {
         return measured;
     }
 
+    /** Updates the lease or the status of the next node, as its kubelet would. */
     private void report(
             Kind kind, long due, Bytes prefix, AtomicLongArray revisions, long number, int bytes) {
         int node = (int) (number % nodes);
@@ -331,6 +339,7 @@ public final class ClusterLoad implements AutoCloseable {
         return outcome.revision();
     }
 
+    /** Creates a new pod with its events, and deletes the pod that had this place. */
     private void replace(long due, int place) {
         long old = pods.get(place);
         long oldRevision = podRevisions.get(place);
@@ -405,6 +414,7 @@ public final class ClusterLoad implements AutoCloseable {
         servers.getFirst().compactor().compact();
     }
 
+    /** Deletes all objects of the load. */
     public void clear() {
         Kv keys = servers.getFirst().client().kv();
         for (Bytes kind : KINDS) {

@@ -6,8 +6,9 @@ import java.time.Instant;
 import java.time.InstantSource;
 
 /**
- * Leases for objects that expire, such as events. Up to 1,000 objects written within a minute share
- * a lease, which lives a minute longer than asked for. Thread-safe.
+ * Hands out leases as a Kubernetes API server does for objects that expire, such as events. Up to
+ * 1,000 objects written within a minute share a lease, which lives a minute longer than asked for.
+ * Thread-safe.
  */
 public final class EventLeases {
     private static final int OBJECTS_MAX = 1000;

@@ -9,15 +9,18 @@ import dev.plinth.client.Txn;
 import dev.plinth.client.TxnResult;
 
 /**
- * Compacts the history as API servers do. Each of them calls this every five minutes, and the first
- * one to write a shared key compacts everything up to its previous call. The others see from the
- * version of the key that it is done. Not thread-safe.
+ * Compacts the history as Kubernetes' API servers do. Each of them calls this every five minutes,
+ * and the first one to write a shared key compacts everything up to its previous call. The others
+ * see from the version of the key that it is done. Not thread-safe.
  */
 public final class HistoryCompactor {
     private static final Bytes TURN = Bytes.of("compact_rev_key");
 
     private final PlinthClient client;
+
+    /** The version of the shared key, as this object has last seen it. */
     private long turn;
+
     private long revision;
 
     /** The caller closes the client. */

@@ -21,8 +21,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Stores objects with the requests of an API server. A write succeeds only if the object is still
- * at the revision that the caller has seen; otherwise the response contains the current object.
+ * Stores objects with the requests that a Kubernetes API server sends to etcd. A write succeeds
+ * only if the object is still at the revision that the caller has seen; otherwise the response
+ * contains the current object.
  *
  * <p>All methods block and are thread-safe. They throw {@link dev.plinth.client.EtcdException}.
  */

@@ -7,7 +7,10 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Latencies of requests by kind. Thread-safe. */
+/**
+ * The latencies of the requests that a {@link ClusterLoad} makes in one round, by their kind.
+ * Thread-safe.
+ */
 public final class RequestTimes {
 
     /** What a request does. */

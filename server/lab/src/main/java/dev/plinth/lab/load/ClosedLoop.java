@@ -23,8 +23,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Logical clients that share some connections. Each one sends its next request when the previous
- * one has been answered.
+ * Generates as much gRPC load as a server takes. Logical clients share some connections, and each
+ * client sends its next request when the previous one has been answered.
  *
  * <p>All clients and connections run on a single event-loop thread, which also updates the
  * histogram, so there are no locks and no hand-offs.
@@ -41,7 +41,10 @@ public final class ClosedLoop implements AutoCloseable {
     private final LoopThread loop;
     private final List<LoadConnection> connections = new ArrayList<>();
 
-    /** The lease of the first client; those of the others follow. Other loops have other ones. */
+    /**
+     * The ID of the first client's lease. The other clients have the following IDs. It is random,
+     * so that two loops do not use the same leases.
+     */
     private final long firstLease = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
     private int leases;
@@ -55,7 +58,7 @@ public final class ClosedLoop implements AutoCloseable {
         this(new LoopThread(tls), endpoint, connections);
     }
 
-    /** Runs on the given thread, and ends it when it is closed. */
+    /** Runs on the given thread. Closing this object ends that thread. */
     ClosedLoop(LoopThread loop, String endpoint, int connections) {
         this.loop = loop;
         for (int i = 0; i < connections; i++) {
@@ -161,6 +164,7 @@ public final class ClosedLoop implements AutoCloseable {
                 client -> new LeanClients.Caller(run, connectionOf(client), method, requests));
     }
 
+    /** Grants a lease to each client that has none yet, and then measures the renewals. */
     private LoadResult renew(LongFunction<MessageLite> renewals, int clients, long total)
             throws IOException, InterruptedException {
         if (leases < clients) {

@@ -23,9 +23,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Finds out when each of many stores acknowledges a put. Only stores that have not done so get
- * further puts, and all of them together at most 1,000 a second, so the waiting hardly slows down
- * what it waits for. Connections stay open from one measurement to the next.
+ * Measures how soon each of many stores, such as keyspaces after a restart, acknowledges its first
+ * put. Only stores that have not done so get further puts, and all of them together at most 1,000 a
+ * second, so the waiting hardly slows down what it waits for. Connections stay open from one
+ * measurement to the next.
  */
 public final class FirstWrites implements AutoCloseable {
     static final PutRequest PUT =
@@ -45,8 +46,9 @@ public final class FirstWrites implements AutoCloseable {
     private static final long AFTER_SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     /**
-     * With hundreds of stores, the first silence may last this long for each. Their puts wait for
-     * each other, so earlier repetitions would be most of the load that is measured.
+     * With hundreds of stores, the wait before the first repetition is this time multiplied by
+     * their number. Their puts wait for each other, so earlier repetitions would be most of the
+     * load that is measured.
      */
     private static final long SILENCE_NANOS_PER_STORE = TimeUnit.MILLISECONDS.toNanos(2);
 
@@ -67,7 +69,7 @@ public final class FirstWrites implements AutoCloseable {
 
     /**
      * Opens the connections, and waits until each store serves a read from its own replica. Unlike
-     * a put, that leaves an idle keyspace at rest.
+     * a put, that does not wake a quiescent keyspace.
      *
      * @throws IOException with a store's last error if it takes longer than the limit
      */
@@ -97,6 +99,7 @@ public final class FirstWrites implements AutoCloseable {
         }
     }
 
+    /** One wait for a response from each store. Only the event loop changes it. */
     private final class Round {
         final Queue<Store> waiting = new ArrayDeque<>();
         final Latencies times = new Latencies();
@@ -120,6 +123,7 @@ public final class FirstWrites implements AutoCloseable {
             endpoints.forEach(endpoint -> waiting.add(new Store(this, endpoint)));
         }
 
+        /** Sends the request again to some of the stores whose repetition is due. */
         void repeat() {
             long now = System.nanoTime();
             for (int left = waiting.size(), sent = 0; left > 0 && sent < REPEATS_PER_TICK; left--) {
@@ -148,6 +152,7 @@ public final class FirstWrites implements AutoCloseable {
         }
     }
 
+    /** A store that gets the request until it has served it once. */
     private final class Store implements LoadStream.Listener {
         final Round round;
         final String endpoint;
@@ -169,7 +174,8 @@ public final class FirstWrites implements AutoCloseable {
                 connection = loop.open(endpoint);
                 connections.put(endpoint, connection);
             } else if (connection.isOpening()) {
-                // The last put has not left yet. A pile of them would all run in the end.
+                // The last put has not left yet. Further puts would queue up behind it, and would
+                // all run in the end.
                 return;
             }
             patienceNanos *= 2;

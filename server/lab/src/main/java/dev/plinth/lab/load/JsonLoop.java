@@ -31,7 +31,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Like {@link ClosedLoop}, but for the JSON gateway. Each client has its own HTTP/1.1 connection,
+ * Generates load for the JSON gateway. As in a {@link ClosedLoop}, each client sends its next
+ * request when the previous one has been answered. Each client has its own HTTP/1.1 connection,
  * without TLS. All of them run on one thread.
  */
 public final class JsonLoop {
@@ -43,6 +44,8 @@ public final class JsonLoop {
     private volatile @Nullable String firstLoss;
 
     /**
+     * Encodes the requests, and does not connect yet.
+     *
      * @param endpoint a host and a port
      * @param path such as {@code /v3/kv/put}
      */

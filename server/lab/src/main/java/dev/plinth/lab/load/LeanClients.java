@@ -10,7 +10,11 @@ import java.io.IOException;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
-/** The clients of a {@link ClosedLoop}. Only the event loop of their connection runs them. */
+/**
+ * The logical clients of a {@link ClosedLoop}. They call through a {@link LoadConnection}, which
+ * needs less CPU time than grpc-java, and report each outcome to their {@link LoadRun}. Only the
+ * event loop of their connection runs them.
+ */
 final class LeanClients {
     private static final Status NO_RESPONSE =
             Status.INTERNAL.withDescription("the call ended without a response");

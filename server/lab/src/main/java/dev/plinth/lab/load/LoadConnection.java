@@ -21,9 +21,9 @@ import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A gRPC connection that costs its own process little. A general gRPC client needs as much CPU time
- * for a call as a fast server, so on the same machine it would hide the server's speed. The server
- * sees a usual client.
+ * A minimal gRPC client connection over HTTP/2, with which benchmarks generate load at little cost.
+ * A general gRPC client needs as much CPU time for a call as a fast server, so on the same machine
+ * it would hide the server's speed. The server sees a usual client.
  *
  * <p>Everything that listeners send while a batch of responses is read goes out in one write. The
  * connection is never opened again: once it is lost, all calls fail. Except for {@link #open}, only
@@ -106,7 +106,10 @@ final class LoadConnection {
         return refusal != null;
     }
 
-    /** Whether the server has yet to greet, so that calls only queue up here. */
+    /**
+     * Whether the server's first SETTINGS frame has not arrived yet, so that calls only queue up
+     * here.
+     */
     boolean isOpening() {
         return !hasSettings && refusal == null;
     }
@@ -115,6 +118,7 @@ final class LoadConnection {
         return channel.eventLoop();
     }
 
+    /** Queues a stream that has something to send, and makes sure that a flush follows. */
     void wantsToWrite(LoadStream stream) {
         writers.add(stream);
         if (!isFlushDue) {
@@ -142,6 +146,10 @@ final class LoadConnection {
         frames.flush();
     }
 
+    /**
+     * Writes the headers of a stream if the server allows another stream, or ends the stream if it
+     * can never start.
+     */
     private void start(LoadStream stream) {
         if (refusal != null) {
             end(stream, refusal);
@@ -166,7 +174,10 @@ final class LoadConnection {
         stream.listener.ended(status);
     }
 
-    /** The server has closed its side. An open client's side would count against its limit. */
+    /**
+     * Ends a stream whose server side has closed. If the client's side is still open, it is
+     * cancelled, because it would count against the server's limit of streams.
+     */
     private void endByServer(LoadStream stream, Status status) {
         if (!stream.isHalfClosed()) {
             frames.cancel(stream.id);
@@ -181,7 +192,10 @@ final class LoadConnection {
         frames.flush();
     }
 
-    /** Announces frames, and a call of {@link #flush} after them. */
+    /**
+     * Notes that frames are being read. The reader calls {@link #flush} after them, so no flush has
+     * to be scheduled.
+     */
     void reading() {
         isFlushDue = true;
     }

@@ -14,9 +14,9 @@ import io.netty.util.AsciiString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The compressed headers (HPACK) of one client connection. Requests have the headers of a usual
- * gRPC client and use the dynamic table as it does, so they cost a server the same. Not
- * thread-safe.
+ * Encodes and decodes the compressed HTTP/2 headers (HPACK) of one {@link LoadConnection}. Requests
+ * have the headers of a usual gRPC client and use the dynamic table as it does, so they cost a
+ * server the same. Not thread-safe.
  */
 final class LoadHeaderCodec {
     private static final AsciiString STATUS = AsciiString.cached("grpc-status");
@@ -57,7 +57,10 @@ final class LoadHeaderCodec {
         return lastBlock;
     }
 
-    /** Only a reference to a table entry starts with a byte whose highest bit is set. */
+    /**
+     * Whether a block only refers to entries of the table, so that it can be sent again. Only such
+     * a reference starts with a byte whose highest bit is set.
+     */
     private static boolean leavesTableUnchanged(byte[] block) {
         for (byte each : block) {
             if (each >= 0) {

@@ -4,7 +4,10 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
 
-/** Finds the gRPC messages in the bytes of a stream. It copies one only if it spans frames. */
+/**
+ * Splits the bytes that a {@link LoadStream} receives into gRPC messages. It copies a message only
+ * if that spans several frames.
+ */
 final class LoadMessageReader {
     /** Receives a message without its prefix. The bytes are valid until it returns. */
     @FunctionalInterface

@@ -33,7 +33,7 @@ final class LoadStream {
     final MethodDescriptor<?, ?> method;
     final Listener listener;
 
-    /** 0 until the headers are written. */
+    /** The stream's ID in HTTP/2; 0 until the headers are written. */
     int id;
 
     /** What the server has allowed beyond the initial window, minus what was sent. */
@@ -44,7 +44,7 @@ final class LoadStream {
 
     boolean isOver;
 
-    /** The server hears of the call with its first message. */
+    /** Creates a call. Nothing is sent until its first message. */
     LoadStream(LoadConnection connection, MethodDescriptor<?, ?> method, Listener listener) {
         this.connection = connection;
         this.method = method;

@@ -8,8 +8,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One event-loop thread and its connections. A measurement that sends, receives and counts on this
- * thread needs no locks and no hand-offs.
+ * The event-loop thread on which a load generator runs its connections. A measurement that sends,
+ * receives and counts on this thread needs no locks and no hand-offs.
  */
 final class LoopThread implements AutoCloseable {
     private final EventLoopGroup group =

@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Keeps many connections open with one watch on each, as an API server does. */
+/**
+ * Keeps many connections open with one watch on each, as a Kubernetes API server does. {@code bench
+ * keyspaces} uses it to find out whether a member serves all of them.
+ */
 public final class OpenWatches implements AutoCloseable {
     private static final WatchRequest WATCH =
             WatchRequest.newBuilder()
@@ -30,7 +33,8 @@ public final class OpenWatches implements AutoCloseable {
     public int servedStores(List<String> endpoints, int connections)
             throws IOException, InterruptedException {
         List<List<Watch>> stores = new ArrayList<>();
-        // These connections come first, because the watches may leave no room for them.
+        // The connections for the puts are opened first, because the watches may use up the
+        // member's limit of connections.
         try (FirstWrites writes = new FirstWrites()) {
             var _ = writes.await(endpoints, System.nanoTime(), LIMIT);
             for (String endpoint : endpoints) {

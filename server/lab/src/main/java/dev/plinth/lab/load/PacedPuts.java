@@ -24,7 +24,8 @@ import java.util.function.LongFunction;
  * from when it was due, so if a server stalls, all puts that were due in the meantime count as
  * slow.
  *
- * <p>A single event-loop thread sends, receives and counts.
+ * <p>The caller divides the time into phases, and gets the latencies of each phase. A single
+ * event-loop thread sends, receives and counts.
  */
 public final class PacedPuts implements AutoCloseable {
     /** The size of the values in all measurements. */
@@ -55,7 +56,7 @@ public final class PacedPuts implements AutoCloseable {
         }
     }
 
-    /** Starts immediately. */
+    /** Starts at once to put this value into a thousand keys, in turn. */
     public PacedPuts(String endpoint, int perSecond, ByteString value) {
         this(endpoint, perSecond, inTurn(value));
     }
@@ -65,7 +66,10 @@ public final class PacedPuts implements AutoCloseable {
         this(List.of(endpoint), perSecond, requests);
     }
 
-    /** Likewise, to several stores in turn. The rate is that of all; each has its own numbers. */
+    /**
+     * Likewise, to several stores in turn. The rate is the sum for all stores, and each store's
+     * requests are numbered from 0.
+     */
     public PacedPuts(List<String> endpoints, int perSecond, LongFunction<PutRequest> requests) {
         this.requests = requests;
 

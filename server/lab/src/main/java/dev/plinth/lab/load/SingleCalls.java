@@ -21,9 +21,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 
 /**
- * Times single calls of a cluster whose members are far apart. Random pauses keep the calls from
- * falling into step with the members' messages. All times are in round trips between members. A
- * failed call throws an {@link EtcdException}.
+ * Times single calls of a cluster whose members are far apart, for {@code bench round-trips}.
+ * Random pauses keep the calls from falling into step with the members' messages. All times are in
+ * round trips between members. A failed call throws an {@link EtcdException}.
  */
 public final class SingleCalls {
     private static final Bytes KEY = Bytes.of("round-trips");
@@ -38,6 +38,8 @@ public final class SingleCalls {
     private final int count;
 
     /**
+     * Makes no call yet.
+     *
      * @param leader a client of the leader alone
      * @param count calls for each figure
      */
@@ -110,7 +112,9 @@ public final class SingleCalls {
         return times;
     }
 
-    /** From the start of a put at the leader to its event at this client. */
+    /**
+     * Returns the times from the start of a put at the leader to its watch event at this client.
+     */
     public List<Double> events(PlinthClient client) throws IOException, InterruptedException {
         List<Double> times = new ArrayList<>();
         try (WatchCursor watch = client.watches().open(WatchSpec.key(KEY).from(put(leader)));
@@ -138,7 +142,10 @@ public final class SingleCalls {
     }
 
     /**
+     * Times some calls, with a pause before each.
+     *
      * @param quietTrips how long the cluster needs to finish with the previous call
+     * @param randomTrips the longest random addition to that pause
      */
     private List<Double> time(int calls, double quietTrips, double randomTrips, Runnable call)
             throws InterruptedException {

@@ -16,8 +16,8 @@ import io.grpc.MethodDescriptor;
 import java.util.Random;
 
 /**
- * What a logical client does over and over. Keys are spread over a fixed space; all values are the
- * same.
+ * The kinds of calls that the clients of a {@link ClosedLoop} make over and over. {@code bench
+ * compare --workload} names them. Keys are spread over a fixed space; all values are the same.
  */
 public enum Workload {
     PUT,
@@ -62,6 +62,9 @@ public enum Workload {
 
     /**
      * Creates requests for a key space. Each call builds its own request, as a real client does.
+     *
+     * @param keySpace the number of keys
+     * @param step multiplies a request's number to give that of its key; 1 for ascending keys
      */
     public record Requests(int keySpace, ByteString value, long step) {
         /**

@@ -24,11 +24,17 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Compares what clients notice when the members of a cluster restart one by one. */
+/**
+ * {@code bench restarts}: compares what clients notice when the members of a cluster restart one by
+ * one, by a take-over or after SIGTERM.
+ */
 public final class RestartsCommand extends PeerMeasurement {
     private static final int MEMBERS_MAX = 9;
 
-    /** So that the first restart meets connections that are in use. */
+    /**
+     * The load runs for this long before the first restart, so that its connections are in use by
+     * then.
+     */
     private static final Duration LEAD_TIME = Duration.ofSeconds(2);
 
     private enum Way {
@@ -58,6 +64,7 @@ public final class RestartsCommand extends PeerMeasurement {
                         new Figure<>("take-over: failed calls", r -> r.takeOver.failed()),
                         new Figure<>("take-over: measured for, s", r -> r.takeOver.seconds()));
 
+        /** The calls during the take-over; {@code other} if no take-over was measured. */
         private Calls takeOverOr(Calls other) {
             return takeOver.equals(Calls.NONE) ? other : takeOver;
         }
@@ -181,6 +188,7 @@ public final class RestartsCommand extends PeerMeasurement {
         }
     }
 
+    /** Restarts all members, one after the other. */
     private void roll(PeerCluster peer, Way way) throws IOException, InterruptedException {
         runFor(LEAD_TIME);
         for (PeerProcess member : peer.members()) {

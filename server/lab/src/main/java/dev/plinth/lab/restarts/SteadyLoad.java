@@ -6,7 +6,10 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
-/** Updates at a fixed rate, which go on whatever happens to the members. */
+/**
+ * The load of {@code bench restarts}: etcd's Go client makes updates at a fixed rate, and goes on
+ * whatever happens to the members.
+ */
 record SteadyLoad(GoLoad program, PeerCluster peer) {
     static final String TITLE = "300 updates/s, 3 watchers";
 
@@ -18,6 +21,7 @@ record SteadyLoad(GoLoad program, PeerCluster peer) {
         static final Calls NONE = new Calls(Double.NaN, Double.NaN, Double.NaN, Double.NaN);
     }
 
+    /** What the benchmark does while the load runs. */
     @FunctionalInterface
     interface Period {
         void pass() throws IOException, InterruptedException;
@@ -33,6 +37,8 @@ record SteadyLoad(GoLoad program, PeerCluster peer) {
                                 + " did not start. If it does not know -steady, build it again");
             }
             period.pass();
+            // The end of its input stops go-load. It then prints the number of calls, the seconds,
+            // the p50, the p99, the p99.9, the longest call, and the number of failed calls.
             process.getOutputStream().close();
             String[] numbers = String.join(" ", output.lines().toList()).split(" ");
             if (process.waitFor() != 0 || numbers.length != 7) {

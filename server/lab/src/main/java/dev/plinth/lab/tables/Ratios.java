@@ -45,6 +45,10 @@ public final class Ratios {
         }
     }
 
+    /**
+     * Removes the number of rounds or runs from a title, so that results with different numbers can
+     * be compared.
+     */
     private static String withoutRounds(String title) {
         return title.replaceFirst(", \\d+ (rounds|runs)$", "");
     }

@@ -6,7 +6,8 @@ import java.util.function.DoubleFunction;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The median and the range of some results.
+ * The median and the range of one figure over the rounds of a benchmark, as the tables print them:
+ * {@code 12.5 (11.0-14.2)}.
  *
  * @param sorted the results that are not NaN
  */

@@ -13,7 +13,8 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * The HTML report of a round in which a promise was broken.
+ * The HTML report of a round of {@code plinth torture} in which a member broke one of etcd's
+ * promises. It shows the faults, the availability, and each violation with the calls around it.
  *
  * @param command that repeats the same faults
  * @param members their names, in the order of the rows

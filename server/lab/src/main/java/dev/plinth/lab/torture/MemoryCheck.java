@@ -8,13 +8,16 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * Compares the bytes that one member holds with their limits, by its metrics. A metric that the
- * member lacks counts as 0, so etcd always passes. Not thread-safe.
+ * Checks during a torture round that a member's memory stays within its limits. It reads from the
+ * member's metrics how large the key index, the raft log, the write buffer and the charges of
+ * requests are. A metric that the member lacks counts as 0, so etcd always passes. Not thread-safe.
  */
 final class MemoryCheck {
     private static final double MEBIBYTE = 1 << 20;
 
-    /** The index has no flag. No traffic has more than 3 MiB of keys. */
+    /**
+     * No flag limits the key index. This is ample, because no traffic has more than 3 MiB of keys.
+     */
     private static final double INDEX_BYTES_MAX = 64 * MEBIBYTE;
 
     /** Sixteen times the size at which the buffer is written to the file. */
@@ -26,7 +29,10 @@ final class MemoryCheck {
      */
     private static final int BUDGETS_CHARGED_MAX = 3;
 
-    /** A member frees memory a little after it could, and one sample is not taken in an instant. */
+    /**
+     * A limit must be exceeded in this many samples in a row. A member frees memory with some
+     * delay, and the metrics of one sample are not read at the same instant.
+     */
     private static final int SAMPLES_IN_A_ROW = 8;
 
     private final double logBytesMax;

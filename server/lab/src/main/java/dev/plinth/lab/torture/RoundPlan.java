@@ -13,8 +13,9 @@ import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 
 /**
- * The plan of a round. It depends only on the seed, the number of the round and the choices of the
- * user. A shorter round has the first faults of a longer one.
+ * The plan of one round of {@code plinth torture}: its cluster, its traffic and its faults. It
+ * depends only on the seed, the number of the round and the choices of the user. A shorter round
+ * has the first faults of a longer one.
  *
  * @param number 1 for the first
  * @param members all of them, including the replicas
@@ -70,7 +71,7 @@ record RoundPlan(
             boolean isSecure) {}
 
     /**
-     * Draws a round.
+     * Chooses the plan of a round at random, as the seed determines.
      *
      * @param length how long clients make calls
      */
@@ -109,7 +110,10 @@ record RoundPlan(
                 choices.isSecure());
     }
 
-    /** A minority of the members, but at least one if there are several. */
+    /**
+     * Chooses the members that run another program: a minority, but at least one if there are
+     * several members.
+     */
     private static Set<Integer> foreignMembers(
             int members, boolean isWanted, RandomGenerator random) {
         if (!isWanted || members == 1) {

@@ -9,8 +9,8 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Cleans up when the user stops the program: kills the members, and deletes the data of the current
- * round, in which no violation has been found yet. Thread-safe.
+ * Cleans up when the user stops {@code plinth torture}: kills the members, and deletes the data of
+ * the current round, in which no violation has been found yet. Thread-safe.
  */
 final class ShutdownCleanup {
     private static final int TRIES = 5;

@@ -32,7 +32,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** The clients of one store during a round, and the checks of what they saw. */
+/**
+ * Runs the clients and watchers of one store during a torture round, and checks what they saw. The
+ * store is the main store or a keyspace. {@link TortureRound} calls {@link #start}, {@link #stop},
+ * {@link #awaitQuiet}, {@link #settle}, {@link #close} and {@link #checkHistory}, in this order.
+ */
 final class StoreRun implements AutoCloseable {
     /** Deadline for half of the clients, which give up early as most programs do. */
     private static final Duration CALL_LIMIT = Duration.ofSeconds(2);
@@ -52,7 +56,7 @@ final class StoreRun implements AutoCloseable {
      * What the stores of a round have in common.
      *
      * @param clock nanoseconds since the start of the round
-     * @param callers counts them, so that no two stores get the same value
+     * @param callers counts the clients of all stores, so that no two clients write the same value
      * @param rate steps per second of all clients of a store together; 0 for no limit
      * @param onBug gets a failure of this program
      */
@@ -69,6 +73,7 @@ final class StoreRun implements AutoCloseable {
      *
      * @param steady those that stay with one member
      * @param roamers those that change members after each call
+     * @param handovers those that run the {@link HandoverTraffic}
      */
     record ClientCounts(int steady, int roamers, int handovers) {}
 
@@ -188,6 +193,7 @@ final class StoreRun implements AutoCloseable {
         return caller;
     }
 
+    /** The loop of one client: it takes steps of its traffic until the run is stopped. */
     private void call(RecordingClient caller, Traffic traffic) {
         try {
             while (!stopped.await(
@@ -234,7 +240,8 @@ final class StoreRun implements AutoCloseable {
      * Waits until all watchers are up to date, compares the members' data, and runs the traffic's
      * own checks.
      *
-     * @param leaderMayMove whether that can happen at any time, which can fail one read
+     * @param leaderMayMove whether the leader can change even without a fault, which can fail one
+     *     read
      * @return whether the change log is complete
      */
     boolean settle(boolean leaderMayMove) throws InterruptedException {
@@ -302,7 +309,10 @@ final class StoreRun implements AutoCloseable {
         }
     }
 
-    /** What {@link #checkHistory} has looked at. */
+    /**
+     * What {@link #checkHistory} has checked, for the report. The last two figures are about writes
+     * that took effect after their timeout: their number, and the longest delay.
+     */
     record Verdict(List<Operation> operations, long revisions, int lateWrites, long latestNanos) {}
 
     /**

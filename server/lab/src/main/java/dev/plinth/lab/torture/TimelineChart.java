@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * An SVG timeline. It has a row for each member with its faults, and a row for each client with its
- * calls. Pointing at a bar shows the details.
+ * The SVG timeline in a {@link FailurePage}. It has a row for each member with its faults, and a
+ * row for each client with its calls. Pointing at a bar shows the details.
  */
 final class TimelineChart {
     /** Start of the bars in percent, to the right of the labels. */

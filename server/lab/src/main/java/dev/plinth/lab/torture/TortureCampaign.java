@@ -20,8 +20,8 @@ import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
- * Runs one round after another until the time is up or a member breaks one of etcd's promises, such
- * as that no acknowledged write is lost.
+ * The main loop of {@code plinth torture}. It runs one round after another until the time is up or
+ * a member breaks one of etcd's promises, such as that no acknowledged write is lost.
  */
 final class TortureCampaign {
     private static final Duration ROUND_MAX = Duration.ofSeconds(60);
@@ -267,7 +267,10 @@ final class TortureCampaign {
         say("the same faults again: " + again);
     }
 
-    /** Runs only this round. A shorter one would lack its last faults. */
+    /**
+     * The command that runs only this round again. It rounds the length up, because a shorter round
+     * would lack the last faults.
+     */
     private String repeatCommand(RoundPlan plan, Duration length) {
         return String.format(
                         Locale.ROOT,

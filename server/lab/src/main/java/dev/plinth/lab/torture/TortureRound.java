@@ -37,7 +37,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Runs one cluster with traffic and faults, and judges the result. */
+/**
+ * One round of {@code plinth torture}. It starts a new cluster, runs the traffic and the faults of
+ * its {@link RoundPlan}, waits until the cluster has recovered, and checks what the clients saw.
+ */
 final class TortureRound {
     /** Enough to have a read in progress through each member at nearly any moment. */
     private static final int CLIENTS_PER_MEMBER = 8;
@@ -102,8 +105,9 @@ final class TortureRound {
      *
      * @param backupTool the launcher that restores the backup; null for no backup
      * @param keyspaces null for none
-     * @param delayMax of a link between members; zero for even links and disks
-     * @param limitsDisks whether disks are uneven too
+     * @param delayMax the longest delay that {@link LatencyJitter} gives a link between members;
+     *     zero to slow down neither links nor disks
+     * @param limitsDisks whether the speed of the disks changes too
      * @param rate steps per second of all clients of a store together; 0 for no limit
      */
     record Features(
@@ -117,7 +121,8 @@ final class TortureRound {
     /**
      * The keyspaces that last for a round, and get traffic like the main store.
      *
-     * @param trafficKinds each takes the one after that of the previous store
+     * @param trafficKinds each keyspace gets the kind that follows the previous store's in this
+     *     list
      * @param launcher the path of {@code plinth}
      */
     record Keyspaces(int count, List<TrafficKind> trafficKinds, String launcher) {}
@@ -198,7 +203,10 @@ final class TortureRound {
         }
     }
 
-    /** Returns whether the cluster has recovered. */
+    /**
+     * Runs the traffic and the faults, and then all checks. Returns whether the cluster has
+     * recovered.
+     */
     private boolean run(
             TortureCluster cluster, @Nullable KeyspaceRound keyspaces, List<ActiveKeyspace> lasting)
             throws IOException, InterruptedException {

@@ -29,7 +29,11 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** {@code plinth torture}. The launcher passes its own path in PLINTH_LAUNCHER. */
+/**
+ * The main class of {@code plinth torture}, which injects faults into local clusters and checks
+ * what their clients saw. It reads the flags, leaves out the faults that this machine cannot
+ * inject, and runs a {@link TortureCampaign}. The launcher passes its own path in PLINTH_LAUNCHER.
+ */
 public final class TortureTool {
     /** Exit code if a member broke one of etcd's promises, such as that no write is lost. */
     private static final int BROKEN = 2;
@@ -352,6 +356,10 @@ public final class TortureTool {
         return kinds;
     }
 
+    /**
+     * Removes a fault that needs a flag if that flag is off. Throws if the user has named the
+     * fault.
+     */
     private static void keepOnlyWith(
             String flag, boolean isOn, Fault.Kind kind, Set<Fault.Kind> kinds, ParsedFlags flags)
             throws ToolFailure {

@@ -20,8 +20,9 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * What Kubernetes' API servers send, over TLS and to all members: guarded updates of kilobytes,
- * watches with previous values, long lists and compactions.
+ * The part of {@code plinth train} that sends what Kubernetes' API servers send, over TLS and to
+ * all members: guarded updates of kilobytes, watches with previous values, long lists and
+ * compactions.
  */
 final class ApiServerCalls {
     private static final Bytes PREFIX = Bytes.of("/objects/");
@@ -49,7 +50,7 @@ final class ApiServerCalls {
                 writers.add(CompletableFuture.runAsync(() -> write(kv, writer), threads));
             }
             writers.forEach(CompletableFuture::join);
-            // Without a queue, a write takes other ways through a member.
+            // A single writer has no queue before it, so its writes run other code in a member.
             write(kv, WRITERS);
             write(kv, WRITERS + 1);
             for (int i = 0; i < PAGES; i++) {

@@ -14,7 +14,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 
-/** The clients of the members that {@code plinth train} runs. */
+/**
+ * The client process of {@code plinth train}. It sends every usual kind of call to the members, so
+ * that their JVM records the classes and the profiles that later starts use.
+ */
 final class TrainingLoad {
     private static final int KEYS = 10_000;
     private static final int PUTS = 15_000;
@@ -23,7 +26,7 @@ final class TrainingLoad {
     private static final int JSON_CLIENTS = 128;
     private static final int JSON_LARGE_BYTES = 20_000;
 
-    /** Each with a lease, a watch, a request in JSON and logins. */
+    /** How often the rarer calls are made: a lease, a watch, a request in JSON and logins. */
     private static final int SESSIONS = 2;
 
     private static final int START_LIMIT_SECONDS = 60;
@@ -79,7 +82,10 @@ final class TrainingLoad {
         }
     }
 
-    /** Otherwise, a flood of JSON would begin in the interpreter, and hold up all other calls. */
+    /**
+     * Trains the JSON gateway. Otherwise, a flood of JSON requests would begin in the interpreter,
+     * and hold up all other calls.
+     */
     private static void loadGateway(String endpoint, Workload.Requests requests)
             throws IOException, InterruptedException {
         Workload.Requests large = Workload.Requests.of(1, JSON_LARGE_BYTES);

@@ -11,7 +11,11 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The autopilots' actions, read from the logs of members that share a clock. */
+/**
+ * The actions of the members' autopilots, such as defragmentations, as their logs report them.
+ * {@link AutopilotCheck} uses it to find actions that overlap. The times can be compared because
+ * all members run on one machine.
+ */
 final class ActionLog {
     private static final Pattern LINE =
             Pattern.compile(

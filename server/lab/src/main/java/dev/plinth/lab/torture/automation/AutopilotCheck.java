@@ -13,7 +13,10 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.stream.Stream;
 
-/** Checks that a cluster with autopilots needs no person, and that they take turns. */
+/**
+ * The checks of {@code plinth torture --autopilot}: the cluster accepts writes again without an
+ * operator's help, and no two members run their maintenance at the same time.
+ */
 public final class AutopilotCheck {
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final long RETRY_MILLIS = 250;
@@ -25,8 +28,8 @@ public final class AutopilotCheck {
     }
 
     /**
-     * Waits until every member accepts a write, after all faults and calls are over. It only
-     * compacts, as the clients of a cluster must.
+     * Waits until every member accepts a write, after all faults and calls are over. The only help
+     * that it gives is a compaction, which is the job of the clients in any cluster.
      */
     public void awaitRoom() throws InterruptedException {
         long end = context.clock().getAsLong() + LIMIT.toNanos();
@@ -67,7 +70,10 @@ public final class AutopilotCheck {
         }
     }
 
-    /** Reads the members' logs. Returns what the autopilots have done, for people. */
+    /**
+     * Reports the actions in the members' logs that overlap. Returns what the autopilots have done,
+     * for people.
+     */
     public String checkTurns() throws IOException {
         ActionLog actions = new ActionLog();
         for (StoreAccess member : context.members()) {

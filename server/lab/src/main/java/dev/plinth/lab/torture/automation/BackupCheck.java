@@ -28,8 +28,9 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.random.RandomGenerator;
 
 /**
- * Notes the cluster's hash at random moments of a round. Afterwards it restores the backup to some
- * of those revisions with {@code plinth util}, and compares the hashes.
+ * The check of {@code plinth torture --backup}. It notes the cluster's hash at random moments of a
+ * round. Afterwards it restores the backup to some of those revisions with {@code plinth util}, and
+ * compares the hashes.
  */
 public final class BackupCheck implements AutoCloseable {
     private static final String SAME_HASH = "a restore has the hash that the cluster had";
@@ -210,9 +211,9 @@ public final class BackupCheck implements AutoCloseable {
     }
 
     /**
-     * Returns false if the hashes cannot be compared. A hash depends on the last compaction, and a
-     * compaction makes no revision. So the sample may be from before one, and the restore from
-     * after it.
+     * Restores the sample's revision, and reports a violation if its hash differs. Returns false if
+     * the hashes cannot be compared. A hash depends on the last compaction, and a compaction makes
+     * no revision. So the sample may be from before one, and the restore from after it.
      */
     private boolean compare(StoreHash sample, Range range)
             throws IOException, InterruptedException, ToolFailed {

@@ -9,7 +9,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
-/** Adds up the calls that count, over one round or several. Not thread-safe. */
+/**
+ * Computes which share of the {@link Probe}s a cluster has served, over one torture round or
+ * several. A probe counts only if its member and a majority were connected, which {@link
+ * Connectivity} decides. Not thread-safe.
+ */
 public final class Availability {
     /** The headings of the columns of {@link #rows}. */
     public static final List<String> HEADINGS =
@@ -76,7 +80,8 @@ public final class Availability {
     }
 
     /**
-     * The total, each kind of call, and each kind of fault. A call may be around several faults.
+     * The total, each kind of call, and each kind of fault. A call counts in the row of each kind
+     * of fault that was active around its time.
      */
     public List<List<String>> rows() {
         List<List<String>> rows = new ArrayList<>();

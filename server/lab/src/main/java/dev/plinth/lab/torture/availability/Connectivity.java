@@ -28,7 +28,8 @@ public record Connectivity(List<String> voters, List<Disturbance> faults) {
      */
     boolean counts(Probe probe) {
         long deadline = probe.at() + Probe.DEADLINE.toNanos();
-        // Things only get worse when a fault begins.
+        // A member can lose its connection only when a fault begins, so only those times need a
+        // test.
         return isInMajority(probe.member(), probe.at())
                 && faults.stream()
                         .mapToLong(Disturbance::begin)

@@ -12,7 +12,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Says when and where the calls that count were not served, so that the cause can be found. */
+/**
+ * Groups the {@link Probe}s that a cluster should have served, but did not, into outages. The
+ * report of a torture round says when and at which member each outage was, so that its cause can be
+ * found.
+ */
 public final class Outages {
     /** Failures at one member belong to one outage if they are no further apart than this. */
     private static final long GAP_NANOS = Duration.ofSeconds(2).toNanos();

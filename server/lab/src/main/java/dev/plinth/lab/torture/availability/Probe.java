@@ -5,7 +5,8 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call that measures availability, and its outcome.
+ * A call with which the {@link Prober} measures the availability of a member during a torture
+ * round, and its outcome.
  *
  * @param at when it was due, in nanoseconds since the start of the round
  * @param nanos how long it took

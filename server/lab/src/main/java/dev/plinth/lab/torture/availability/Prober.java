@@ -31,9 +31,9 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
- * Sends each kind of {@link Probe} to each member once a second. No call waits for an earlier one,
- * so a cluster that hangs gets as many calls as one that responds. A call waits for its connection,
- * but is not repeated.
+ * Measures availability during a torture round. It sends each kind of {@link Probe} to each member
+ * once a second. No call waits for an earlier one, so a cluster that hangs gets as many calls as
+ * one that responds. A call waits for its connection, but is not repeated.
  */
 public final class Prober implements AutoCloseable {
     private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(1);

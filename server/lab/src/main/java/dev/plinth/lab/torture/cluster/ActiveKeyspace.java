@@ -7,7 +7,12 @@ import dev.plinth.keyspaces.catalog.ReplicaIds;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A keyspace that should serve on all these members. */
+/**
+ * A keyspace of a torture round that should serve on all these members, and the checks that it
+ * does.
+ *
+ * @param entry the keyspace's record in the catalog
+ */
 public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
     public String name() {
         return entry.name();
@@ -18,10 +23,10 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
     }
 
     /**
-     * Waits until it has exactly the cluster's members, and each of them knows that. No member may
-     * be added or removed meanwhile.
+     * Waits until the keyspace has exactly the cluster's members, and each of them knows that. No
+     * member may be added or removed meanwhile.
      *
-     * @return what is still wrong when the {@link Eventually} ends; otherwise null
+     * @return what is still wrong after {@link Eventually#LIMIT}; otherwise null
      */
     public @Nullable String awaitWhole() throws InterruptedException {
         for (TortureMember member : members) {
@@ -33,7 +38,10 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
         return null;
     }
 
-    /** Null if this member serves it, and lists the cluster's members for it. */
+    /**
+     * Says what is wrong at this member. Returns null if the member serves the keyspace, and lists
+     * the cluster's members for it.
+     */
     public @Nullable String flawAt(TortureMember member) {
         try (PlinthClient main = member.newClient(member.clientPort());
                 PlinthClient own = member.newClient(port())) {
@@ -45,6 +53,10 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
         }
     }
 
+    /**
+     * Whether the keyspace has exactly one replica on each member of the cluster, which is a
+     * learner if the member is one.
+     */
     static boolean follows(List<ClusterMember> replicas, List<ClusterMember> cluster) {
         return replicas.size() == cluster.size()
                 && cluster.stream()

@@ -5,12 +5,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the members of a round do for themselves.
+ * Whether the members of a torture round run the autopilot and the backup, and the flags that turn
+ * these on.
  *
  * @param backup where they back up to; null for no backup
  */
 public record AutomationSettings(boolean hasAutopilot, @Nullable BackupFolder backup) {
-    /** Small enough to be reached within seconds, and three times what any traffic keeps. */
+    /**
+     * The quota with the autopilot. It is small enough to be reached within seconds, and three
+     * times the live data of any traffic.
+     */
     public static final int QUOTA_BYTES = 16 << 20;
 
     List<String> flags(int index) {

@@ -6,8 +6,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
 /**
- * The target of a cluster's backup, which can fail. Members reach it through a symbolic link.
- * During an outage, that points to a plain file. Thread-safe.
+ * The folder to which the members of a torture round back up, and whose outage can be injected as a
+ * fault. Members reach it through a symbolic link. During an outage, the link points to a plain
+ * file. Thread-safe.
  */
 public final class BackupFolder {
     private final Path link;

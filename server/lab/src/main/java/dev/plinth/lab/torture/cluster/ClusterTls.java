@@ -19,9 +19,10 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 
 /**
- * TLS for clients and peers, with certificates checked on both sides. Everybody in a round has the
- * same self-signed certificate, which is also the only authority. So have the proxies: they
- * decrypt, because only the first request tells whose connection it is.
+ * The mutual TLS of a torture round, for clients and peers. All members and clients have the same
+ * self-signed certificate, which is also the only authority. Each {@link PeerProxy} has it too,
+ * because a proxy must decrypt the first request of a connection to learn which member has opened
+ * it.
  */
 final class ClusterTls {
     static final String HOST = "127.0.0.1";

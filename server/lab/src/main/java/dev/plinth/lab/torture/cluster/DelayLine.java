@@ -6,8 +6,9 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The bytes on their way in one direction of a connection. They keep their order, also when the
- * delay shrinks. One thread adds, and one takes.
+ * The queue in which a {@link PeerProxy} holds back the bytes of one direction of a connection, to
+ * simulate a delay. The bytes keep their order, also when the delay shrinks. One thread adds, and
+ * one takes.
  */
 final class DelayLine {
     /** The sender waits beyond this, as with a full window. */
@@ -18,7 +19,7 @@ final class DelayLine {
     private final BlockingQueue<Piece> pieces = new LinkedBlockingQueue<>();
     private final Semaphore window = new Semaphore(WINDOW_BYTES);
 
-    /** Adds bytes; none for the end of the connection. */
+    /** Adds bytes. An empty array stands for the end of the connection. */
     void add(byte[] bytes, long delayNanos) throws InterruptedException {
         window.acquire(bytes.length);
         pieces.add(new Piece(bytes, System.nanoTime() + delayNanos));

@@ -5,13 +5,16 @@ import java.io.IOException;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** Waits for what must happen sooner or later, so that a busy machine causes no violation. */
+/**
+ * Repeats a check of a torture round until it passes, for up to three minutes. It is for what must
+ * happen sooner or later, so that a busy machine causes no violation.
+ */
 public final class Eventually {
     public static final Duration LIMIT = Duration.ofMinutes(3);
 
     private static final long RETRY_MILLIS = 250;
 
-    /** One look. A failed call counts as a complaint. */
+    /** One attempt of the check. If a call fails, its error message counts as the complaint. */
     @FunctionalInterface
     public interface Attempt {
         /** Returns what is still wrong; null if nothing is. */

@@ -4,12 +4,12 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * An ext4 on a loop device, whose writes can be made to hang. Its image is a sparse file beside the
- * mount point, with the suffix {@code .img}.
+ * An ext4 file system on a loop device, whose writes the fault {@code hung-disk} makes hang. Its
+ * image is a sparse file beside the mount point, with the suffix {@code .img}.
  *
- * <p>The holder freezes only its working directory, which it enters after the mount has succeeded,
- * so it cannot hit another file system. It thaws that when its input ends, which also happens if
- * this process is killed.
+ * <p>The holder, which is the shell of the {@link PrivateMount}, freezes only its working
+ * directory, which it enters after the mount has succeeded, so it cannot hit another file system.
+ * It thaws the file system when its input ends, which also happens if this process is killed.
  */
 public final class FreezableDisk extends PrivateMount {
     private static final String SCRIPT =

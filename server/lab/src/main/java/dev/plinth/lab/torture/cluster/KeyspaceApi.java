@@ -19,8 +19,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An operator's calls to one member. Each has a new connection, which no earlier failure delays.
- * One that fails throws an {@link IOException} with the member's words.
+ * The calls with which a torture round lists and changes keyspaces through one member, as an
+ * operator would. Each call has a new connection, so that no earlier failure delays it. A call that
+ * fails throws an {@link IOException} with the member's error message.
  */
 public record KeyspaceApi(TortureMember member) {
     public static final long QUOTA_BYTES = 2L << 30;

@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.random.RandomGenerator;
 
 /**
- * MemberLimits that the members of a round are started with. Most are much smaller than in
+ * The limits that the members of a torture round are started with. Most are much smaller than in
  * production. So members take snapshots, delete log files and end batches within seconds, and not
  * within months.
  *

@@ -9,7 +9,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A program that can run as a member.
+ * A program that can run as a member, such as Plinth or some version of etcd, and the flags that it
+ * knows.
  *
  * @param name for people
  * @param words the command, to which etcd's flags are added
@@ -58,11 +59,12 @@ public record MemberProgram(String name, List<String> words, String help, String
         return output;
     }
 
-    /** Whether this is Plinth and not etcd, which lacks this flag. */
+    /** Whether this is Plinth. Only Plinth has {@code --compat-version}. */
     boolean isPlinth() {
         return help.contains("--compat-version");
     }
 
+    /** Whether the program's help lists this flag, such as {@code --take-over}. */
     public boolean has(String flag) {
         return help.contains(flag + " ");
     }

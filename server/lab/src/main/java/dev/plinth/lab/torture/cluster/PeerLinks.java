@@ -9,7 +9,8 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Which members can reach each other, and how fast. Data sent over a cut link waits in the
+ * The simulated network of a torture round: which members can reach each other, and how fast.
+ * Faults change it, and each {@link PeerProxy} obeys it. Data sent over a cut link waits in the
  * connection's buffers and arrives when the link heals, as after somebody unplugged a cable for a
  * while. Thread-safe.
  */

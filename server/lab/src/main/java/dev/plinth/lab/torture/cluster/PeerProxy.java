@@ -19,8 +19,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Forwards connections from the other members to one member, as long as the {@link PeerLinks}
- * allows it. The first request of each connection names the sender.
+ * A TCP proxy in front of one member's peer port, through which a torture round injects network
+ * faults. It forwards the connections of the other members, and holds back or slows their bytes as
+ * the {@link PeerLinks} say. The first request of each connection names the sender.
  */
 final class PeerProxy implements AutoCloseable {
     private static final int BUFFER_BYTES = 64 << 10;
@@ -58,7 +59,8 @@ final class PeerProxy implements AutoCloseable {
         }
 
         void end(boolean isReset) {
-            // The pumps end it too when they notice a reset, and must not turn that into a FIN.
+            // The threads in pump() end it too when they notice a reset, and must not turn that
+            // into a FIN.
             if (!open.remove(this)) {
                 return;
             }
@@ -183,6 +185,10 @@ final class PeerProxy implements AutoCloseable {
         return sender.find() ? sender.group(1) : "";
     }
 
+    /**
+     * Copies one direction of a connection until it ends. {@code isBack} is true for the direction
+     * from the member to the peer.
+     */
     private void pump(Connection connection, Socket from, Socket to, boolean isBack) {
         DelayLine line = new DelayLine();
         Thread reader = Thread.ofVirtual().start(() -> read(connection, from, line, isBack));

@@ -11,9 +11,10 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A file system in its own mount namespace. Only processes that are started inside can see it, and
- * it disappears when they and the holder have exited. The holder is a shell that mounts the file
- * system and lives until this process closes its standard input, or dies.
+ * A file system for a member's data in its own mount namespace, with which a torture round injects
+ * disk faults. Only processes that are started inside can see it, and it disappears when they and
+ * the holder have exited. The holder is a shell that mounts the file system and lives until this
+ * process closes its standard input, or dies.
  */
 abstract class PrivateMount implements AutoCloseable {
     /** What the holder prints when a step has succeeded. */

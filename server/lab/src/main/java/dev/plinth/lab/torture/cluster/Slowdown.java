@@ -4,7 +4,8 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * How slow a link is, in each direction.
+ * How slow the faults {@code slow-link} and {@code slow-network} make a link between two members,
+ * in each direction.
  *
  * @param delay added to the link's usual delay
  * @param bytesPerSecond for all connections of the link together

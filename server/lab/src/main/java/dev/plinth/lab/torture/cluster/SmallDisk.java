@@ -6,7 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
 
-/** A tmpfs of limited size, which can be filled without using up the user's disk space. */
+/**
+ * A tmpfs of limited size for a member's data, which the fault {@code full-disk} can fill without
+ * using up the user's disk space.
+ */
 public final class SmallDisk extends PrivateMount {
     private static final int MEBIBYTES = 400;
     private static final int KEYSPACE_MEBIBYTES = 150;
@@ -52,6 +55,7 @@ public final class SmallDisk extends PrivateMount {
         }
     }
 
+    /** The file that {@link #fill} writes in blocks of this size. */
     private Path balloon(int bytes) {
         return seenFromOutside(folder()).resolve("balloon-" + bytes);
     }

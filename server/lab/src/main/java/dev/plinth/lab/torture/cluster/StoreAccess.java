@@ -9,7 +9,10 @@ import dev.plinth.client.RetryPolicy;
 import java.time.Duration;
 import java.util.function.Supplier;
 
-/** The way to one store through one member: to the main store, or to a keyspace. */
+/**
+ * Creates the clients with which a torture round calls one store through one member. The store is
+ * the main store or a keyspace.
+ */
 public final class StoreAccess implements AutoCloseable {
     private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
 
@@ -39,7 +42,7 @@ public final class StoreAccess implements AutoCloseable {
         return member.name();
     }
 
-    /** Begins a client that talks to this member only. */
+    /** Returns the builder of a new client that talks to this member only. */
     public PlinthClient.Builder clientBuilder() {
         return builders.get();
     }

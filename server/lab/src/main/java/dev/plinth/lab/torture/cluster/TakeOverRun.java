@@ -6,9 +6,16 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Follows one take-over, in which a member has two processes that write to one log. */
+/**
+ * Waits for the end of one take-over in a torture round, and kills one of its two processes if the
+ * fault asks for that. Both processes write to the member's log file, from which this class learns
+ * their progress.
+ */
 record TakeOverRun(TortureMember member, Process old, Process next) {
-    /** Idle time is rare here, so the warm-up would take longer than a round. */
+    /**
+     * The flags of the new process. The machine is seldom idle during a round, so a warm-up would
+     * take longer than a round.
+     */
     static final String[] FLAGS = {"--take-over", "--warm-up=false"};
 
     private static final Duration LIMIT = Duration.ofMinutes(3);
@@ -41,7 +48,7 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
             }
             var _ = old.destroyForcibly().waitFor();
         }
-        // Until then, it would refuse the next take-over.
+        // Until the new process has finished, it would refuse the next take-over.
         await(
                 "finish",
                 next,
@@ -53,7 +60,10 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
         return next;
     }
 
-    /** Until then, it may serve although it is about to stop, and mislead the next fault. */
+    /**
+     * Whether the old process knows if it goes on or stops. Until then, it may serve although it is
+     * about to stop, and the next fault would take it for healthy.
+     */
     private boolean hasOldOneDecided() {
         return !member.hasLogged("hand-over: preparing")
                 || Stream.of("abandoned", "the new process has failed", "complete")

@@ -17,9 +17,12 @@ import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** A new cluster of processes that reach each other through proxies. */
+/**
+ * The cluster of one torture round. It starts the members as processes, with a {@link PeerProxy} in
+ * front of each, and lets faults refuse connections or replace a member.
+ */
 public final class TortureCluster implements AutoCloseable {
-    /** No member. */
+    /** Stands for no member, where the index of a member is expected. */
     public static final int NONE = -1;
 
     private static final int PORTS_PER_MEMBER = 4;
@@ -46,7 +49,7 @@ public final class TortureCluster implements AutoCloseable {
      * @param folder empty or missing
      * @param programs one for each member
      * @param replicaCount how many of the last members are replicas
-     * @param keyspaces how many busy ones it will have
+     * @param keyspaces how many keyspaces with traffic the cluster will have
      * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
      * @param freezesDisks whether the disks of the other members can be frozen
      * @param isSecure whether clients and peers use TLS
@@ -166,7 +169,10 @@ public final class TortureCluster implements AutoCloseable {
         return flags;
     }
 
-    /** An etcd keeps its large quota, since nobody would defragment it. */
+    /**
+     * The flags of one member. A program without an autopilot, such as etcd, keeps its large quota,
+     * since nobody would defragment it.
+     */
     private List<String> flags(TortureMember member) {
         List<String> all = new ArrayList<>(flags);
         all.add("--max-learners=" + (replicas().size() + 1));
@@ -263,8 +269,9 @@ public final class TortureCluster implements AutoCloseable {
     }
 
     /**
-     * A keyspace that has not yet followed an earlier change may need the dead member for its
-     * majority. The cluster then refuses, and an operator starts the member again.
+     * Removes a killed member from a cluster with keyspaces. A keyspace that has not yet followed
+     * an earlier change may need the dead member for its majority. The cluster then refuses the
+     * removal, and this method starts the member again for it, as an operator would.
      */
     private void removeFromKeyspaces(TortureMember member)
             throws IOException, InterruptedException {
@@ -280,7 +287,7 @@ public final class TortureCluster implements AutoCloseable {
         }
     }
 
-    /** Why the last change of the members has failed; empty if the next one has succeeded. */
+    /** Why the last change of the members has failed; empty if a change has succeeded since. */
     public String lastRefusal() {
         return lastRefusal;
     }
@@ -327,7 +334,10 @@ public final class TortureCluster implements AutoCloseable {
         VOTER
     }
 
-    /** Asks each other member once. Returns the list of members if it shows the change. */
+    /**
+     * Asks each other member once to bring this member into the wanted state. Returns the list of
+     * members if it shows that state, and otherwise null.
+     */
     private @Nullable List<ClusterMember> tryChange(TortureMember member, WantedState wanted) {
         List<String> urls = List.of(member.peerUrl());
         for (TortureMember asked : members) {

@@ -19,7 +19,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member process, and the faults that can be injected into it. Whoever injects a fault holds
+ * One member of a torture round: its process, and the faults that can be injected into it. It
+ * reports a process that exits although no fault explains that. Whoever injects a fault holds
  * {@link #lock}, so there is one fault at a time.
  */
 public final class TortureMember extends MemberProcess implements AutoCloseable {
@@ -28,10 +29,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /** More writes per second than any disk takes. */
     private static final int FULL_SPEED = 100_000_000;
 
-    /** For each call of a {@link #newClient}. */
+    /** The deadline of each call of a {@link #newClient}. */
     public static final Duration CALL_LIMIT = Duration.ofSeconds(8);
 
-    /** What the kernel, Plinth and etcd call it. */
+    /** The error text of a full disk, which is the same in the kernel, Plinth and etcd. */
     private static final String DISK_IS_FULL = "no space left on device";
 
     /**
@@ -59,7 +60,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /** The process that should be running; null if it was stopped on purpose or has exited. */
     private @Nullable Process expected;
 
-    /** Whether the member has two processes, whose ends {@link #takeOver} judges. */
+    /**
+     * Whether a take-over is under way. {@link #takeOver} then handles the exits of both processes,
+     * and {@link #exited} ignores them.
+     */
     private boolean isTakenOver;
 
     /** Whether the process was to be replaced by one that was then killed. */
@@ -108,17 +112,17 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         this.main = access(firstPort);
     }
 
-    /** The way to the main store. */
+    /** The access to the main store through this member. */
     public StoreAccess main() {
         return main;
     }
 
-    /** Opens the way to the keyspace at a port. */
+    /** Creates an access to the keyspace at this port. The caller must close it. */
     public StoreAccess access(int port) {
         return new StoreAccess(this, () -> clientBuilder(port));
     }
 
-    /** A new client for a few calls at a port. */
+    /** Creates a client for a few calls to the store at this port. The caller must close it. */
     public PlinthClient newClient(int port) {
         return clientBuilder(port).retry(RetryPolicy.NONE).defaultDeadline(CALL_LIMIT).build();
     }
@@ -418,7 +422,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         return files().resolve("keyspaces");
     }
 
-    /** Call this before the member comes back as a learner. */
+    /**
+     * Notes that the member will rejoin as a learner, so that {@link #refusesAsLearner} excuses its
+     * refusals.
+     */
     public void expectLearner() {
         hasRejoinedAsLearner = true;
     }

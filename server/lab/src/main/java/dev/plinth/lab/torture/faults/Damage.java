@@ -16,11 +16,15 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Ruins the files of one replica of a keyspace while its member is down, and has it repaired. */
+/**
+ * The fault {@code damage} of a torture round. It ruins the files of one replica of a keyspace
+ * while its member is down, and has it repaired.
+ */
 record Damage(ActiveKeyspace keyspace, Harm harm) {
     /** Covers both meta pages of a database. */
     private static final int RUINED_BYTES = 8 << 10;
 
+    /** Which part of the replica is ruined: its whole folder, its database file, or its log. */
     enum Harm {
         FOLDER,
         DATABASE,
@@ -47,7 +51,8 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
     }
 
     /**
-     * Returns when the keyspace is whole again. No other member may lose data meanwhile.
+     * Kills the member, ruins the files, and starts it again. Returns when the keyspace has all its
+     * replicas again. No other member may lose data meanwhile.
      *
      * @param repairsItself whether the member needs no operator
      * @throws IOException if the keyspace does not recover

@@ -8,8 +8,9 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Reports calls that failed for no good reason. During a fault and for some time after it, any
- * error is fine. At other times, calls may only fail with the errors of a busy machine.
+ * Reports the calls of a torture round that failed for no good reason. During a fault and for some
+ * time after it, any error is fine. At other times, calls may only fail with the errors of a busy
+ * machine.
  */
 public final class ErrorCheck {
     private static final long AFTERMATH_NANOS = Duration.ofSeconds(10).toNanos();
@@ -21,7 +22,7 @@ public final class ErrorCheck {
                     "CANCELLED: etcdclient: the client is closed",
                     "UNKNOWN: etcdserver: too many requests",
                     // The lease ran out before its key was written. Whether it did so early is
-                    // checked apart.
+                    // checked separately.
                     "NOT_FOUND: etcdserver: requested lease not found");
 
     private final FaultLog disturbances;
@@ -29,6 +30,8 @@ public final class ErrorCheck {
     private final boolean mayBeFull;
 
     /**
+     * Creates the check of one store.
+     *
      * @param mayBeFull whether the quota is so small that the traffic may reach it
      */
     public ErrorCheck(FaultLog disturbances, Violations violations, boolean mayBeFull) {

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * A planned fault.
+ * A fault in the plan of a torture round. The {@link FaultRunner} injects it.
  *
  * @param at time after the clients of the round have started
  * @param victim index of the member; {@link #LEADER} for whoever leads at that time

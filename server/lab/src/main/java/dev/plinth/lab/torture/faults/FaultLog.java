@@ -3,7 +3,10 @@ package dev.plinth.lab.torture.faults;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The faults that have happened: to which member, and when. Thread-safe. */
+/**
+ * The faults that have been injected in a torture round: into which member, and when. The checks
+ * use it to tell which failures a fault explains. Thread-safe.
+ */
 public final class FaultLog {
     /**
      * A fault that happened.
@@ -42,7 +45,10 @@ public final class FaultLog {
                         time));
     }
 
-    /** Whether any member had a fault during this period. Clients must not notice the backup's. */
+    /**
+     * Whether any member had a fault during this period. An outage of the backup does not count,
+     * because clients must not notice it.
+     */
     public synchronized boolean isAnyBetween(long begin, long end) {
         return all.stream()
                 .filter(each -> each.kind != Fault.Kind.BACKUP_OUTAGE)

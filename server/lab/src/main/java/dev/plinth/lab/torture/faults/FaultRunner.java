@@ -18,7 +18,10 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
-/** Injects a plan's faults on schedule, each on its own thread. */
+/**
+ * Injects the faults of a torture round on schedule, each on its own thread. It undoes each fault
+ * after its time, and reports a violation if a member does not recover.
+ */
 public final class FaultRunner {
     private static final Duration RECOVERY_LIMIT = Duration.ofMinutes(3);
     private static final Duration STOP_LIMIT = Duration.ofMinutes(1);
@@ -39,7 +42,7 @@ public final class FaultRunner {
     /**
      * Creates a runner that has not started yet.
      *
-     * @param keyspaces those that may be damaged
+     * @param keyspaces the keyspaces whose files a fault may damage
      * @param clock nanoseconds since the start of the round
      * @param progress receives a line for each fault
      * @param end when to start undoing the last faults, on the same clock
@@ -171,6 +174,8 @@ public final class FaultRunner {
     }
 
     /**
+     * Injects a fault, lets it last, and undoes it.
+     *
      * @param onLifted is called between undoing the fault and waiting for the member to recover
      */
     private void injectAndUndo(Fault fault, TortureMember victim, Runnable onLifted)

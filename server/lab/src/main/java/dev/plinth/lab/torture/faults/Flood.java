@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 
-/** A client that writes until the database is full, and later deletes what it wrote. */
+/**
+ * The fault {@code flood} of a torture round: a client that writes until the database has reached
+ * its quota, and later deletes what it wrote.
+ */
 public final class Flood {
     public static final int VALUE_BYTES = 256 << 10;
 

@@ -8,20 +8,27 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps changing the delay of each link, in each direction, and the speed of each disk. So members
- * learn of an entry in ever different orders, and a client can be faster than the news. This is no
- * fault: calls must still succeed.
+ * Keeps changing the delay of each link, in each direction, and the speed of each disk during a
+ * torture round. So members learn of an entry in ever different orders, and a client can reach a
+ * member before an entry does. This is no fault: calls must still succeed.
  */
 public final class LatencyJitter implements AutoCloseable {
     private static final int PERIOD_MILLIS_MIN = 200;
     private static final int PERIOD_MILLIS_MAX = 2_000;
 
-    /** Even periods let the traffic reach its full rate. */
+    /**
+     * The share of the periods in which nothing is slowed down, so that the traffic reaches its
+     * full rate.
+     */
     private static final double EVEN_SHARE = 0.25;
 
+    /** The share of the links and disks that have their full speed in the other periods. */
     private static final double FAST_SHARE = 0.4;
 
-    /** How many times as slow as the fastest of the slow links or disks the slowest one is. */
+    /**
+     * The longest delay of a slow link is this many times the shortest one. The same holds for the
+     * speeds of slow disks.
+     */
     private static final double SPREAD = 20;
 
     private static final int DISK_WRITES_MIN = 200;

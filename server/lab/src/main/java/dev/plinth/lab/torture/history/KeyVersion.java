@@ -4,7 +4,8 @@ import dev.plinth.client.KeyValue;
 import java.util.Locale;
 
 /**
- * The state of a key at some revision.
+ * The state of a key at some revision, as the history of a torture round records it. It is etcd's
+ * {@code KeyValue}, with a number in place of the value.
  *
  * @param value number of the value, see {@link NumberedValues}; 0 if the key does not exist
  * @param createRevision 0 if the key does not exist

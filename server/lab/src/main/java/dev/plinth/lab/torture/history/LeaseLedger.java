@@ -6,9 +6,10 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * Checks every lease against its last acknowledged grant or renewal, whichever member acknowledged
- * it. The time to live counts from when the client sent the request. Times are nanoseconds since
- * the start of the round. Thread-safe.
+ * Checks that no lease of a torture round expires early. It compares the end of each lease with its
+ * last acknowledged grant or renewal, whichever member acknowledged that. The time to live counts
+ * from when the client sent the request. Times are nanoseconds since the start of the round.
+ * Thread-safe.
  */
 public final class LeaseLedger {
     private static final String NOT_EARLY = "a lease never expires early";

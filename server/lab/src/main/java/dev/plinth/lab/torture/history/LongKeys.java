@@ -4,9 +4,9 @@ import dev.plinth.client.Bytes;
 import java.util.Locale;
 
 /**
- * Lets a short name stand for a long key, so that the history stays small. In the key {@code
- * long/000300~a}, the tilde is repeated 300 times. Keys sort like their names. All other names are
- * the key itself.
+ * Lets a short name stand for a long key, so that the history of a torture round stays small. The
+ * name {@code long/000300~a} stands for the key in which the tilde is repeated 300 times. Keys sort
+ * like their names. All other names are the key itself.
  */
 public final class LongKeys {
     private static final String ROOT = "long/";

@@ -6,9 +6,9 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * The values that clients write. Each write has its own number, so a value identifies its write.
- * After the number comes padding whose length and content depend on the number, which reveals
- * damaged and truncated values.
+ * The values that the clients of a torture round write. Each write has its own number, so a value
+ * identifies its write. After the number comes padding whose length and content depend on the
+ * number, which reveals damaged and truncated values.
  */
 public final class NumberedValues {
     /** Stands for a value that nobody wrote. */

@@ -5,7 +5,9 @@ import java.util.NavigableMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a call reveals about the store: for a read, at its revision; for a write, just before it.
+ * What a recorded call reveals about the contents of the store. A read reveals them at its
+ * revision, and a conditional write just before its revision. {@link StoreCheck} compares each
+ * observation with the changes that the watchers reported.
  */
 public sealed interface Observation {
     /** The key was in exactly this state. */

@@ -4,7 +4,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * A client's call and its outcome.
+ * A call that a client has made in a torture round, and its outcome. {@link StoreCheck} checks all
+ * of them after the round.
  *
  * @param member that was asked
  * @param begin nanoseconds since the start of the round

@@ -6,8 +6,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * For each operation, the newest revision that any client had seen when the operation began. The
- * operation must not be placed before that revision.
+ * Helps {@link StoreCheck} to check linearizability. For each operation, it finds the newest
+ * revision that any client had seen when the operation began. The operation must not be placed
+ * before that revision.
  */
 final class RealTimeOrder {
     private final @Nullable Operation[] newestBefore;

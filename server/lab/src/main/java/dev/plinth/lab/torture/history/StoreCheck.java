@@ -15,8 +15,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks whether a history is strictly serializable: whether the calls could have run one at a
- * time, each at some moment between its begin and its end.
+ * Checks whether the history of a torture round is strictly serializable: whether the calls could
+ * have run one at a time, each at some moment between its begin and its end.
  *
  * <p>In general, this means searching through all possible orders. Here there is no need to search:
  * every response names the revision at which it was given, and watchers report what each revision
@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  * responses.
  */
 public final class StoreCheck {
-    /** Prefix of the keys that recipes, floods and checks write without recording their calls. */
+    /** Prefix of the keys that locks, floods and checks write without recording their calls. */
     public static final String UNRECORDED = "recipe/";
 
     private static final String LINEARIZABLE = "calls are linearizable";

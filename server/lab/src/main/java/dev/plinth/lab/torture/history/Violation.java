@@ -4,7 +4,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * A promise of etcd that a member has broken.
+ * A finding of {@code plinth torture}: a member has broken a promise of etcd, such as that an
+ * acknowledged write is kept.
  *
  * @param promise in a few words
  * @param time when it was noticed, in nanoseconds since the start of the round; the report shows

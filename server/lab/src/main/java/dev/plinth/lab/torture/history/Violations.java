@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** The violations of a round. The first ones are kept, the others only counted. Thread-safe. */
+/**
+ * Collects the {@link Violation}s that the checks of a torture round find. The first ones are kept,
+ * the others only counted. Thread-safe.
+ */
 public final class Violations {
     private static final int KEPT_MAX = 50;
 

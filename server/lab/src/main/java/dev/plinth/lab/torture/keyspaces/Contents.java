@@ -8,8 +8,9 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a keyspace with a single client must contain. Each write has its own key, so one that takes
- * effect late hides no other.
+ * The writes that a {@link Tenant}'s keyspace must contain, because they were acknowledged or read,
+ * and those that it may contain, because they were sent. Each write has its own number and key, so
+ * one that takes effect late hides no other.
  */
 final class Contents {
     private final Set<Long> certain = new TreeSet<>();
@@ -20,7 +21,7 @@ final class Contents {
         return "value/" + number;
     }
 
-    /** What a snapshot contains. */
+    /** Returns a copy, which is what a snapshot taken now contains. */
     Contents copy() {
         Contents copy = new Contents();
         copy.certain.addAll(certain);
@@ -29,7 +30,10 @@ final class Contents {
         return copy;
     }
 
-    /** What this snapshot gives when it replaces a keyspace, whose revision must not go back. */
+    /**
+     * The contents after this snapshot has been restored over a keyspace. The keyspace's revision
+     * must not go back.
+     */
     Contents replacing(Contents former) {
         Contents copy = copy();
         copy.revision = Math.max(revision, former.revision) + 1;
@@ -45,7 +49,10 @@ final class Contents {
         revision = Math.max(revision, atRevision);
     }
 
-    /** Judges a linearizable read of all keys. Returns null if it is right. */
+    /**
+     * Checks a linearizable read of all keys, and returns what is wrong with it. If nothing is, it
+     * returns null, and expects from now on all writes that the read has seen.
+     */
     @Nullable String contradiction(long atRevision, List<KeyVersion> items) {
         Set<Long> seen = new TreeSet<>();
         for (KeyVersion item : items) {

@@ -13,11 +13,14 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Checks that an active keyspace has the cluster's members, and works alike on all of them. */
+/**
+ * Checks at the end of a torture round that a keyspace has the cluster's members, accepts a write
+ * at each of them, and has the same hash on all.
+ */
 record EndCheck(ActiveKeyspace keyspace) {
     private static final Bytes KEY = Bytes.of(StoreCheck.UNRECORDED + "end");
 
-    /** Returns null if all is well. All faults must be over. */
+    /** Returns what is wrong, or null if all is well. All faults must be over. */
     @Nullable String run() throws InterruptedException {
         String flaw = keyspace.awaitWhole();
         if (flaw != null) {

@@ -7,7 +7,11 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What the list of keyspaces must say after the changes that one tenant had acknowledged. */
+/**
+ * What the cluster's list of keyspaces must contain, according to the acknowledged changes of one
+ * {@link Tenant}. Each creation or restore makes a new raft group. At most one of the tenant's
+ * groups is live, and the others are deleted and kept, or purged.
+ */
 final class Expectations {
     /** A raft group, as its last change has left it. */
     record Group(KeyspaceEntry entry, Contents contents) {}
@@ -43,13 +47,16 @@ final class Expectations {
         }
     }
 
-    /** Gives up the groups that may still change. */
+    /**
+     * Stops expecting anything of the live and the kept groups, because a change with an unknown
+     * outcome may still affect them.
+     */
     void forget() {
         live = null;
         kept.clear();
     }
 
-    /** Judges a current list. Returns null if it is right. */
+    /** Checks a current list of keyspaces. Returns what is wrong with it, or null. */
     @Nullable String contradiction(List<KeyspaceEntry> listed) {
         if (live != null && !listed.contains(live.entry())) {
             return "it lacks " + live.entry();

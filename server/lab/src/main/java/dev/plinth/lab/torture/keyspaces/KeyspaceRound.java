@@ -28,7 +28,11 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The keyspaces of a round: those that last and get traffic, and those that come and go. */
+/**
+ * Runs and checks the keyspaces in a round of {@code plinth torture --keyspaces}. Some keyspaces
+ * last for the whole round and get traffic like the main store. Others belong to {@link Tenant}s,
+ * which keep creating, changing and deleting them.
+ */
 public final class KeyspaceRound implements AutoCloseable {
     private static final int MORE_TENANTS = 2;
     private static final int LOG_LINES_MAX = 5;
@@ -224,6 +228,9 @@ public final class KeyspaceRound implements AutoCloseable {
         }
     }
 
+    /**
+     * Reports a violation of the promise if there is a complaint. Returns true if there is none.
+     */
     private boolean holds(String promise, @Nullable String complaint) {
         if (complaint != null) {
             operatorLog.broken(promise, complaint);
@@ -231,7 +238,10 @@ public final class KeyspaceRound implements AutoCloseable {
         return complaint == null;
     }
 
-    /** Keeps what ends with the processes: each one's view, and its threads in its log. */
+    /**
+     * Saves the evidence that would be lost with the processes: what each member knows about the
+     * keyspaces, and the stacks of its threads.
+     */
     public void keepEvidence() throws IOException, InterruptedException {
         for (TortureMember member : members) {
             member.logThreads();

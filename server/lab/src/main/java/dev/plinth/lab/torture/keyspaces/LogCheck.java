@@ -11,9 +11,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Finds the lines of a member's log that no fault explains.
+ * Finds the errors in a member's log that no fault of the torture round explains.
  *
- * @param start the zero of the faults' times
+ * @param start the start of the round, from which the faults' times count
  */
 record LogCheck(Instant start, List<Disturbance> disturbances) {
     private static final Pattern ERROR =

@@ -14,11 +14,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member holds.
+ * The threads, file descriptors and files that a member's process holds at one moment. A torture
+ * round compares two of these to find what deleted keyspaces have leaked.
  *
  * @param threads their names
  * @param descriptors what each one refers to
- * @param files those that it has mapped, and the folders of its keyspaces
+ * @param files the files that it has mapped, and the folders of its keyspaces
  */
 record MemberResources(List<String> threads, List<String> descriptors, List<String> files) {
     /** The JVM and the member start some threads for each core only when there is work. */
@@ -63,7 +64,7 @@ record MemberResources(List<String> threads, List<String> descriptors, List<Stri
     }
 
     /**
-     * Returns null if nothing has leaked.
+     * Returns what has leaked, or null if nothing has.
      *
      * @param before when the member had the same keyspaces, and had not worked yet
      * @param ids of the keyspaces that exist

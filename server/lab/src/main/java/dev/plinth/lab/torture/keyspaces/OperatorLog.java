@@ -13,7 +13,11 @@ import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
-/** What the operator has done and seen, in a file beside the members' logs. Thread-safe. */
+/**
+ * Writes down what the {@link Tenant}s of a torture round do with their keyspaces and what they
+ * see, in a file beside the members' logs. It also counts their changes, and reports their
+ * violations. Thread-safe.
+ */
 final class OperatorLog {
     private final Path file;
     private final Violations violations;
@@ -26,7 +30,10 @@ final class OperatorLog {
         this.clock = clock;
     }
 
-    /** Each line has the time of the report, and that of the members' logs. */
+    /**
+     * Appends a line. It begins with the seconds since the start of the round, as in the report,
+     * and with the time of day, as in the members' logs.
+     */
     synchronized void note(String text) {
         String line =
                 String.format(

@@ -13,8 +13,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Makes keyspaces from a snapshot with {@code plinth ctl}, because the tool does part of that work.
- * A command that fails throws an {@link IOException} with its words.
+ * Creates or restores a {@link Tenant}'s keyspace from a snapshot file. It runs {@code plinth ctl},
+ * because that tool does part of the work. A command that fails throws an {@link IOException} with
+ * its error message.
  */
 record SnapshotCommands(String launcher, ProcessReaper reaper) {
     private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -58,7 +59,10 @@ record SnapshotCommands(String launcher, ProcessReaper reaper) {
         return InsightCalls.decode(StringValue.of(Files.readString(out)), Outcome.class);
     }
 
-    /** Leaves out the warnings, because they may quote a refusal that did not end the command. */
+    /**
+     * Finds the error in what ctl has printed. It leaves out the warnings, because they may quote a
+     * refusal that did not end the command.
+     */
     static String reason(String errors) {
         int last = ("\n" + errors).lastIndexOf("\nError: ");
         return last < 0

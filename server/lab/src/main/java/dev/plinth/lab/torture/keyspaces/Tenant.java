@@ -16,8 +16,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One keyspace after another on the same two ports. It is created, used, left idle, changed,
- * restored, deleted and brought back, one step at a time.
+ * Simulates the owner of a keyspace during a torture round. In random steps, it creates the
+ * keyspace, uses it, leaves it idle, changes, restores, deletes and undeletes it, and checks that
+ * every acknowledged change holds. Its keyspaces use the same two ports, one after another.
  *
  * <p>A change whose outcome is unknown may take effect at any later time. So the tenant checks what
  * has become of it, deletes all its keyspaces, and goes on under a new name. Not thread-safe.
@@ -53,7 +54,9 @@ final class Tenant {
         PURGE
     }
 
-    /** Visits are the most frequent. */
+    /**
+     * The steps to draw from. A visit, which reads and writes the keyspace, is the most frequent.
+     */
     private static final List<Step> STEPS =
             List.of(
                     Step.VISIT,
@@ -97,6 +100,8 @@ final class Tenant {
     private @Nullable Contents saved;
 
     /**
+     * Creates a tenant that has no keyspace yet.
+     *
      * @param number 1 for the first
      */
     Tenant(
@@ -137,7 +142,10 @@ final class Tenant {
         return Duration.ofMillis(random.nextInt(idles ? IDLE_MILLIS_MAX : PAUSE_MILLIS_MAX));
     }
 
-    /** Works towards a keyspace that has proved its contents. Returns null once there is one. */
+    /**
+     * Takes one step towards an active keyspace, and checks its contents if there is one. Returns
+     * null after that check, and otherwise what is still missing.
+     */
     @Nullable String finish() throws IOException, InterruptedException {
         KeyspaceApi api = anyMember();
         Group live = prepare(api);
@@ -181,6 +189,10 @@ final class Tenant {
         return live;
     }
 
+    /**
+     * Makes a keyspace active: it undeletes a kept one, creates one from the snapshot, or creates
+     * an empty one.
+     */
     private void begin(KeyspaceApi api) throws InterruptedException {
         List<Group> kept = expected.kept();
         Contents snapshot = saved;
@@ -262,7 +274,10 @@ final class Tenant {
         }
     }
 
-    /** Returns null unless the change is acknowledged. */
+    /**
+     * Makes a change, and returns its outcome if it is acknowledged. Otherwise it returns null, and
+     * remembers {@code ifUnknown} unless the change was clearly refused.
+     */
     private @Nullable Outcome change(String what, KeyspaceApi api, Doubt ifUnknown, Call call)
             throws InterruptedException {
         String subject = "%s: %s at %s".formatted(name(), what, api.member());
@@ -287,7 +302,11 @@ final class Tenant {
         return !reason.contains(UNKNOWN) && REFUSALS.stream().anyMatch(reason::contains);
     }
 
-    /** A change has happened whole or not at all. A creation that has begun gets its time. */
+    /**
+     * Checks that a change with an unknown outcome has happened completely or not at all, and then
+     * gives up the name. Throws while a creation is still under way, so that a later step looks
+     * again.
+     */
     private void resolve(Doubt open, TortureMember member, List<KeyspaceEntry> listed)
             throws IOException {
         List<KeyspaceEntry> own =
@@ -311,6 +330,7 @@ final class Tenant {
         abandon();
     }
 
+    /** Goes on under a new name. A later step deletes all keyspaces of this tenant. */
     private void abandon() {
         doubt = null;
         expected.forget();

@@ -19,11 +19,15 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * The only client of a tenant's keyspaces. Each visit has a new connection, and begins with a read
- * of everything. A failed call throws an {@link IOException} or an {@link EtcdException}.
+ * The only client of a {@link Tenant}'s keyspaces, which checks that they contain its writes and no
+ * others. Each visit has a new connection, and begins with a read of everything. A failed call
+ * throws an {@link IOException} or an {@link EtcdException}.
  */
 final class TenantClient {
-    /** Above the numbers of the recorded clients, so that no two stores have the same value. */
+    /**
+     * The distance between the write numbers of two tenants. It is above the numbers of all other
+     * clients, so that no two stores have the same value.
+     */
     private static final long TENANT_STEP = 100_000_000_000_000_000L;
 
     private static final Duration REFUSAL_LIMIT = Duration.ofMillis(500);
@@ -32,6 +36,8 @@ final class TenantClient {
     private long lastValue;
 
     /**
+     * Creates the client, and does not connect yet.
+     *
      * @param tenant 1 for the first
      */
     TenantClient(int tenant, OperatorLog operatorLog) {
@@ -39,6 +45,7 @@ final class TenantClient {
         this.lastValue = tenant * TENANT_STEP;
     }
 
+    /** Connects to the keyspace at a member, checks its contents, and makes some writes. */
     void visit(TortureMember member, Group group, int writes) throws IOException {
         try (PlinthClient client = member.newClient(group.entry().address().port())) {
             read(client, member, group);
@@ -72,7 +79,10 @@ final class TenantClient {
         }
     }
 
-    /** The other members may learn of a deletion later than the one that has acknowledged it. */
+    /**
+     * Checks that the member which has acknowledged a deletion no longer serves the keyspace. The
+     * other members may learn of the deletion later.
+     */
     void checkGone(TortureMember acknowledger, Group group) {
         try (PlinthClient client = acknowledger.newClient(group.entry().address().port())) {
             Header header =
@@ -106,7 +116,10 @@ final class TenantClient {
         }
     }
 
-    /** A member that lags behind may still have the port's previous keyspace. */
+    /**
+     * Throws if the response is from another keyspace. That is no violation: a member that lags
+     * behind may still have the port's previous keyspace.
+     */
     private static void requireSame(Header header, TortureMember member, Group group)
             throws IOException {
         if (!isOf(header, group)) {

@@ -19,7 +19,8 @@ import java.util.Locale;
 import java.util.function.LongSupplier;
 
 /**
- * Watches all keys through one member from the first revision on, and fills the {@link ChangeLog}.
+ * Watches all keys through one member during a torture round, from the first revision on, and fills
+ * the {@link ChangeLog}.
  */
 public final class ChangeWatcher implements AutoCloseable {
     private static final long RETRY_MILLIS = 50;
@@ -102,8 +103,9 @@ public final class ChangeWatcher implements AutoCloseable {
     }
 
     /**
-     * Compaction stops at what the fastest historian has seen, which this one may not have. But if
-     * the revision that it needs next is still there, its watch must not end.
+     * Handles a watch that a compaction has ended. Compactions go up to what the fastest watcher
+     * has seen, so this watcher may have missed revisions. But if the revision that it needs next
+     * is still there, the end of its watch is a violation.
      */
     private void compacted(long compactRevision) {
         long position = log.position(member);

@@ -8,8 +8,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.random.RandomGenerator;
 
 /**
- * All clients read, write and increase the same few keys. Reads often follow closely after another
- * client's write, which reveals stale reads. A step returns whether its call was answered.
+ * The traffic {@code counters} of a torture round. All clients read and write the same few keys,
+ * mostly with a compare-and-swap, as if they increased counters. Reads often follow closely after
+ * another client's write, which reveals stale reads. A step returns whether its call was answered.
  */
 final class CounterTraffic implements Traffic {
     private static final int KEYS = 5;

@@ -8,8 +8,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
 /**
- * The members that a client may call, and the one that it calls now. It avoids a member for a while
- * after a failure, or else all clients would soon wait for a member that is down. Not thread-safe.
+ * Chooses which member a {@link RecordingClient} calls next. It avoids a member for a while after a
+ * failure, or else all clients would soon wait for a member that is down. Not thread-safe.
  */
 public final class EndpointPicker {
     private static final long AVOID_NANOS = TimeUnit.SECONDS.toNanos(3);
@@ -21,7 +21,7 @@ public final class EndpointPicker {
     private final Map<String, Long> avoidedUntil = new HashMap<>();
     private Endpoint current;
 
-    /** Begins at the first stop. */
+    /** Begins at the first endpoint. */
     public EndpointPicker(List<Endpoint> endpoints) {
         this.endpoints = endpoints;
         this.current = endpoints.getFirst();

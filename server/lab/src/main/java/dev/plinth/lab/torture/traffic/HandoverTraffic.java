@@ -8,8 +8,9 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * Clients that learn something from one member, and at once ask another one about it: a watch
- * event, a new lease, or the end of a lease. The checks of the history judge the reads.
+ * Torture traffic that looks for members which respond with old knowledge. Clients learn something
+ * from one member, and at once ask another one about it: a watch event, a new lease, or the end of
+ * a lease. The reads are checked later, with the rest of the history.
  */
 public final class HandoverTraffic implements Traffic {
     private static final String PROMISE = "all members know of a lease at once";
@@ -38,6 +39,10 @@ public final class HandoverTraffic implements Traffic {
         }
     }
 
+    /**
+     * Waits for the next watch event, and then reads at another member than the one that has
+     * reported it.
+     */
     private boolean followEvent(RecordingClient caller) throws InterruptedException {
         ChangeLog log = context.log();
         long revision = log.last() + 1;

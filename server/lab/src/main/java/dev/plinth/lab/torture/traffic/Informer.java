@@ -17,9 +17,10 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Lists the keys with a prefix and then watches them, as Kubernetes' controllers do. Starts over if
- * the history that it still needs was compacted. Its watches must report the same changes of these
- * keys as the {@link ChangeLog}.
+ * A client of the {@link KubernetesTraffic} that lists the keys with a prefix and then watches
+ * them, as the informers of Kubernetes' controllers do. It starts over if the history that it still
+ * needs was compacted. Its watches must report the same changes of these keys as the {@link
+ * ChangeLog}.
  */
 final class Informer implements AutoCloseable {
     private static final String COMPLETE = "a watch reports every change once, in order";

@@ -8,10 +8,10 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * Traffic like that of Kubernetes. Clients replace objects unless somebody else has changed them,
- * nodes report regularly, and clients list namespaces. Each member serves a watch of everything,
- * one of a namespace, and some of keys that hardly ever change. A step returns whether all its
- * calls were answered.
+ * The traffic {@code kubernetes} of a torture round. Clients replace objects unless somebody else
+ * has changed them, nodes report regularly, and clients list namespaces. Each member serves a watch
+ * of everything, one of a namespace, and some of keys that hardly ever change. A step returns
+ * whether all its calls were answered.
  */
 final class KubernetesTraffic implements Traffic {
     private static final String ROOT = "registry/";
@@ -68,7 +68,10 @@ final class KubernetesTraffic implements Traffic {
                 : change(caller, setting(random.nextInt(SETTINGS)));
     }
 
-    /** Retries until no other client was faster. */
+    /**
+     * Reads a key and replaces it, again and again until no other client was faster. Returns false
+     * if a call got no response.
+     */
     private static boolean change(RecordingClient caller, String key) {
         Optional<KeyVersion> seen = caller.get(key);
         while (seen.isPresent()) {

@@ -12,6 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.random.RandomGenerator;
 
 /**
+ * The traffic {@code leases} of a torture round, which also runs beside every other traffic.
  * Clients grant leases with one key each, and renew them, revoke them or let them expire. A {@link
  * LeaseLedger} checks that none ends early. In the end, all keys must be gone.
  */
@@ -24,7 +25,7 @@ public final class LeaseTraffic implements Traffic {
 
     /** What the clients do with their leases. */
     public enum Usage {
-        /** Many short lives. */
+        /** Each client has several leases, and often revokes one or lets it expire. */
         CHURN(6, 900, 950),
         /**
          * One lease, renewed for as long as the member responds. A client that also grants and
@@ -90,7 +91,8 @@ public final class LeaseTraffic implements Traffic {
             return true;
         } catch (EtcdException _) {
             caller.failed();
-            // Mostly give up, since a later renewal would hide that the last one was forgotten.
+            // Mostly give the lease up, since a later renewal would hide that the cluster has lost
+            // the last acknowledged one.
             if (random.nextInt(4) > 0) {
                 own.remove(lease);
             }

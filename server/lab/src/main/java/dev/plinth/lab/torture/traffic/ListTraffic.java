@@ -3,8 +3,8 @@ package dev.plinth.lab.torture.traffic;
 import java.util.random.RandomGenerator;
 
 /**
- * Clients list more than a megabyte of keys while the keys change and history is compacted. A step
- * returns whether its call was answered.
+ * The traffic {@code lists} of a torture round. Clients list more than a megabyte of keys while the
+ * keys change and history is compacted. A step returns whether its call was answered.
  */
 final class ListTraffic implements Traffic {
     // Of 100 steps, the first 15 are lists, those up to 20 deletions. The rest are writes.

@@ -14,12 +14,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clients take turns with locks, using the client library's own recipe. Two clients must never hold
- * the same lock while both have a session that is alive as far as they know. A step returns whether
- * its calls were answered.
+ * The traffic {@code locks} of a torture round. Clients take turns with locks, using the Java
+ * client's {@link Mutex}. Two clients must never hold the same lock while both have a session that
+ * is alive as far as they know. A step returns whether its calls were answered.
  *
- * <p>The recipe's calls are not in the recorded history, so the names of the locks have a prefix
- * that the checks of the history leave out.
+ * <p>The calls of the mutex are not in the recorded history, so the names of the locks have a
+ * prefix that the checks of the history leave out.
  */
 final class LockTraffic implements Traffic {
     private static final int LOCKS = 2;

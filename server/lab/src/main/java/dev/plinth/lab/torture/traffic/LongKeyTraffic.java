@@ -11,8 +11,9 @@ import java.util.Collections;
 import java.util.random.RandomGenerator;
 
 /**
- * Keys of up to 500 KB that differ only in their last byte come and go between many small writes.
- * One client keeps a slow read open, during which a member cannot free old versions of its index.
+ * The traffic {@code long-keys} of a torture round. Keys of up to 500 KB that differ only in their
+ * last byte come and go between many small writes. One client keeps a slow read open, during which
+ * a member cannot free old versions of its index.
  */
 final class LongKeyTraffic implements Traffic {
     private static final int[] PADDINGS = {300, 5_000, 70_000, 500_000};
@@ -52,7 +53,8 @@ final class LongKeyTraffic implements Traffic {
         if (choice < READS) {
             return caller.get(key).isPresent();
         }
-        // All lengths cost the same, or the short keys would leave nothing for the longest.
+        // Keys of all lengths take the same from the budget, or the short keys would leave nothing
+        // for the longest.
         if (choice < DELETIONS && budget.take(PADDINGS[PADDINGS.length - 1] / 2, caller.now())) {
             return choice < WRITES ? caller.put(key, RecordingClient.NO_LEASE) : caller.delete(key);
         }

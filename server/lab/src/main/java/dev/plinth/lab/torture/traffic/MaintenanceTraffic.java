@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * Does an operator's chores while the traffic runs: compacts history every few seconds, up to what
- * a watcher has seen, and sometimes defragments a member.
+ * Does an operator's maintenance during a torture round. It compacts the history every few seconds,
+ * up to what a watcher has seen, and sometimes defragments a member.
  */
 public final class MaintenanceTraffic implements AutoCloseable {
     private static final int PAUSE_MILLIS_MIN = 200;
@@ -27,6 +27,8 @@ public final class MaintenanceTraffic implements AutoCloseable {
     private long compacted = ChangeLog.FIRST_REVISION;
 
     /**
+     * Starts at once, on a thread of its own.
+     *
      * @param defragments false to leave that to the members' autopilots
      */
     public MaintenanceTraffic(

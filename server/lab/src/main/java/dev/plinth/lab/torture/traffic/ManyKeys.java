@@ -5,7 +5,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 
 /**
- * Thousands of keys for calls that should take long. The clients create them together. Thread-safe.
+ * Thousands of keys, for the kinds of torture traffic whose calls should take long. The clients
+ * create them together. Thread-safe.
  */
 final class ManyKeys {
     static final String ROOT = "list/";

@@ -29,8 +29,10 @@ import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
 
 /**
- * A client that turns to another member after each call, if it has several. It makes one call at a
- * time and records each one: what the client saw, and what the call should change. Not thread-safe.
+ * A client in a torture round that records its calls, so that they can be checked afterwards. It
+ * makes one call at a time, and records an {@link Operation} with what it saw and what the call
+ * should change. If it has several members, it turns to another one after each call. Not
+ * thread-safe.
  */
 public final class RecordingClient {
     /** For keys that stay until they are deleted. */

@@ -8,9 +8,10 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * Transactions that take longer to apply than to log, so that the apply loop never rests. Each
- * compares thousands of keys several times. Its log entry carries a large value in the branch that
- * is not taken, so the log grows and the database does not.
+ * The traffic {@code slow-apply} of a torture round. Its transactions take longer to apply than to
+ * log, so that the apply loop is never idle. Each compares thousands of keys several times. Its log
+ * entry carries a large value in the branch that is not taken, so the log grows and the database
+ * does not.
  */
 final class SlowApplyTraffic implements Traffic {
     private static final int KEYS = 5;
@@ -42,9 +43,9 @@ final class SlowApplyTraffic implements Traffic {
     }
 
     /**
-     * A client that gives up leaves its transaction in the log and sends the next one. On a slow
-     * machine, the backlog therefore grows for as long as clients write, and no member could show
-     * that it serves again.
+     * Stops the writes. A client that gives up leaves its transaction in the log and sends the next
+     * one. On a slow machine, the backlog therefore grows for as long as clients write, and no
+     * member could show that it serves again.
      */
     @Override
     public void endOverload() {

@@ -1,6 +1,9 @@
 package dev.plinth.lab.torture.traffic;
 
-/** What the clients of a round do. All clients share one instance. */
+/**
+ * A kind of load in a torture round. Each client calls {@link #step} over and over on its own
+ * thread, and all clients of a store share one instance.
+ */
 public interface Traffic extends AutoCloseable {
     /**
      * Makes one or a few calls and waits for the responses.

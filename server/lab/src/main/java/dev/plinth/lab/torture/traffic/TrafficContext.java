@@ -11,10 +11,11 @@ import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 
 /**
- * Everything that the traffic of a round works with.
+ * What the traffic and the checks of one store need during a torture round: the store's members,
+ * its recorded changes, the faults so far, and where to report violations.
  *
  * @param clock nanoseconds since the start of the round
- * @param callers creates a caller whose calls are checked together with all others
+ * @param callers creates a client whose calls are checked together with all others
  */
 public record TrafficContext(
         List<StoreAccess> members,

@@ -2,7 +2,10 @@ package dev.plinth.lab.torture.traffic;
 
 import java.util.Locale;
 
-/** The kinds of traffic. */
+/**
+ * The kinds of traffic that {@code plinth torture --traffic} names. Each creates its {@link
+ * Traffic}.
+ */
 public enum TrafficKind {
     /** All clients read and increase the same few keys. */
     COUNTERS,

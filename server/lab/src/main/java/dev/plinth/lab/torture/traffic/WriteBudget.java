@@ -1,8 +1,8 @@
 package dev.plinth.lab.torture.traffic;
 
 /**
- * Limits the large writes of a round, so that the log fits on the small disk however fast the
- * machine is. Thread-safe.
+ * Limits the large writes of a torture round, so that the log fits on the small disk of the fault
+ * {@code full-disk}, however fast the machine is. Thread-safe.
  */
 final class WriteBudget {
     private static final double BYTES_PER_SECOND = 2 << 20;
