@@ -38,12 +38,13 @@ public interface DiskQuota {
     /**
      * Whether the store must stop on this member, because puts that other members have accepted are
      * taking the last of this disk. One thread calls this regularly. It may wait for the disk.
-     *
-     * @param isDispensable whether the other members can go on without it
      */
-    default boolean mustStop(boolean isDispensable) {
+    default boolean mustStop() {
         return false;
     }
+
+    /** Keeps a store that stops for {@link #mustStop} from starting again until there is room. */
+    default void keepStopped() {}
 
     /** Measures the sizes of the store's files. Call this regularly. */
     default void measure() {}

@@ -226,6 +226,10 @@ record ReportBuilder(
                 .map(KeyspaceObstacles.Found::text)
                 .filter(text -> !text.isEmpty())
                 .forEach(problems::add);
+        String delay = replica.endDelay();
+        if (delay != null) {
+            problems.add(delay);
+        }
         for (String name : entry.address().serverNames()) {
             if (!isCertified.test(name)) {
                 problems.add("--cert-file is not valid for the server name " + name);

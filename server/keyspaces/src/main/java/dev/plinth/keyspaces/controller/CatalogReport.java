@@ -54,6 +54,7 @@ public record CatalogReport(
         if (group != null) {
             json.addProperty("replica", MemberIds.text(group.replicaId()));
             json.addProperty("leader", MemberIds.text(group.leaderId()));
+            json.addProperty("stored", group.storedIndex());
             json.add("voters", array(group.voters()));
             json.add("learners", array(group.learners()));
             json.add("removed", array(group.removed()));
@@ -76,6 +77,9 @@ public record CatalogReport(
                             ? new GroupView(
                                     id(json.get("replica")),
                                     id(json.get("leader")),
+                                    json.has("stored")
+                                            ? json.get("stored").getAsLong()
+                                            : GroupView.UNKNOWN_INDEX,
                                     ids(json.get("voters")),
                                     ids(json.get("learners")),
                                     ids(json.get("removed")))

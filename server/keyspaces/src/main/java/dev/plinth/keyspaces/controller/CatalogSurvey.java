@@ -115,15 +115,9 @@ record CatalogSurvey(List<CatalogReport> reports, List<String> silences) {
                 .toList();
     }
 
-    private Stream<GroupView> groups() {
+    /** The views of the replicas that serve on the other members. */
+    Stream<GroupView> groups() {
         return reports.stream().map(CatalogReport::group).filter(Objects::nonNull);
-    }
-
-    /** Whether the replicas that serve on the other members can do without this member's. */
-    boolean canDoWithout(GroupView own) {
-        return new ReplicaRemovalRules(
-                        own.voters(), id -> groups().anyMatch(it -> it.replicaId() == id))
-                .isDispensable(own.replicaId());
     }
 
     /**

@@ -8,9 +8,17 @@ import java.util.Set;
  * A keyspace's raft group, as one of its replicas sees it.
  *
  * @param leaderId 0 if it knows of none
+ * @param storedIndex the last committed entry on its disk; {@link #UNKNOWN_INDEX} for release 0.4.0
  */
 public record GroupView(
-        long replicaId, long leaderId, Set<Long> voters, Set<Long> learners, Set<Long> removed) {
+        long replicaId,
+        long leaderId,
+        long storedIndex,
+        Set<Long> voters,
+        Set<Long> learners,
+        Set<Long> removed) {
+    static final long UNKNOWN_INDEX = -1;
+
     public GroupView {
         voters = Set.copyOf(voters);
         learners = Set.copyOf(learners);
@@ -22,6 +30,7 @@ public record GroupView(
         return new GroupView(
                 replica.id(),
                 replica.opened().consensus().member().leaderId(),
+                replica.opened().consensus().member().storedIndex(),
                 Set.copyOf(view.confState().voters()),
                 Set.copyOf(view.confState().learners()),
                 view.removed());

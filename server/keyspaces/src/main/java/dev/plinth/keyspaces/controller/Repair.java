@@ -106,20 +106,6 @@ final class Repair {
         survey = null;
     }
 
-    /** Whether a running replica may close for a request, without costing the group its quorum. */
-    boolean mayClose(GroupView group) {
-        CatalogSurvey made = takeSurvey();
-        if (made == null) {
-            return false;
-        }
-        if (!made.canDoWithout(group)) {
-            refuse(made.obstacle());
-            return false;
-        }
-        need(Cause.ASKED, "an operator has asked for its repair");
-        return true;
-    }
-
     /**
      * Returns the survey that has arrived, or starts one and returns null. Each survey is used
      * once, in the turn in which it arrives.

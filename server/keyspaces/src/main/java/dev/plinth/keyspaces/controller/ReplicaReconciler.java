@@ -26,10 +26,14 @@ final class ReplicaReconciler {
 
     private static final long SLOW_START_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+    /** The pause between two checks whether a replica may stop. Its disk may be filling up. */
+    private static final long STOP_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
     private final long clusterId;
     private final ControllerContext context;
     private final PendingOperations operations;
     private final Repair repair;
+    private final StopCheck stopCheck;
     private final Activation activation;
     private final ReplicaCleanup cleanup;
 
@@ -41,12 +45,14 @@ final class ReplicaReconciler {
     private @Nullable Keyspace followed;
 
     private long openedNanos;
+    private long nextStopCheckNanos;
 
     ReplicaReconciler(long clusterId, ControllerContext context) {
         this.clusterId = clusterId;
         this.context = context;
         this.operations = new PendingOperations(clusterId, context);
         this.repair = new Repair(clusterId, context, operations, () -> isInspected = false);
+        this.stopCheck = new StopCheck(context, operations);
         this.activation = new Activation(context, operations);
         this.cleanup = new ReplicaCleanup(clusterId, context, operations);
     }
@@ -70,6 +76,7 @@ final class ReplicaReconciler {
     boolean step() {
         boolean remains = operations.isWorking() || reconcile(context.store().get(clusterId));
         repair.dropSurvey();
+        stopCheck.dropSurvey();
         return remains;
     }
 
@@ -130,6 +137,7 @@ final class ReplicaReconciler {
         if (closing == null) {
             return false;
         }
+        stopCheck.cancel();
         publish(null);
         operations.close(closing::close);
         return true;
@@ -167,14 +175,10 @@ final class ReplicaReconciler {
                 running.isAnnounced() || !operations.isOver(openedNanos + SLOW_START_NANOS)
                         ? null
                         : "its replica waits for a leader, or for the leader's data");
-        if (operations.isWaiting()) {
+        if (operations.isWaiting() || stopIfWanted(running)) {
             return;
         }
-        if (repair.isRequested()) {
-            if (mayRepair() && repair.mayClose(context.state().group(running))) {
-                close();
-            }
-        } else if (!isAssigned(running.id(), keyspace) && mayBeAssigned()) {
+        if (!isAssigned(running.id(), keyspace) && mayBeAssigned()) {
             // The assignment was lost when another member's copy replaced the catalog.
             operations.propose(
                     new CatalogChange.Assign(clusterId, context.memberId(), running.id()));
@@ -183,6 +187,35 @@ final class ReplicaReconciler {
         } else {
             var _ = activation.step(keyspace, running, false);
         }
+    }
+
+    /**
+     * Stops the replica if an operator or the replica itself wants that, and the others can do
+     * without it. Returns whether that takes this turn.
+     */
+    private boolean stopIfWanted(Replica running) {
+        if (repair.isRequested() && mayRepair()) {
+            stopCheck.step(
+                    running,
+                    () -> {
+                        repair.need(Repair.Cause.ASKED, "an operator has asked for its repair");
+                        close();
+                    },
+                    repair::refuse);
+        } else if (running.wantedEnd() != null && operations.isOver(nextStopCheckNanos)) {
+            stopCheck.step(running, running::endAsWanted, running::delayEnd);
+            if (!stopCheck.isUnderWay()) {
+                nextStopCheckNanos = operations.now() + STOP_PAUSE_NANOS;
+            }
+        } else {
+            stopCheck.cancel();
+            return false;
+        }
+        if (!stopCheck.isUnderWay()) {
+            // The next turn does what has waited for the check, and sets the timer of the pause.
+            context.enqueue().accept(clusterId);
+        }
+        return true;
     }
 
     private void ended(Replica.End end) {
@@ -331,6 +364,7 @@ final class ReplicaReconciler {
                 opened -> {
                     followed = keyspace;
                     openedNanos = operations.now();
+                    nextStopCheckNanos = openedNanos;
                     publish(opened);
                 },
                 // Unless the files are damaged, inspect them again: they may be gone or replaced by

@@ -148,7 +148,7 @@ final class SharedDisk {
         }
 
         @Override
-        public boolean mustStop(boolean isDispensable) {
+        public boolean mustStop() {
             // The sizes now decide who may grow. Puts and probes must not wait for the files.
             boolean isShort = data.spareBytes() < 0 || (logs != null && logs.spareBytes() < 0);
             if (isShort && clock.monotonicNanos() - measuredNanos >= MEASURE_NANOS) {
@@ -157,11 +157,12 @@ final class SharedDisk {
             // Puts that reuse free pages take no room, so only growth counts.
             long bytes = databaseBytes.getAsLong();
             allowedBytes = data.isExhausted() ? Math.min(allowedBytes, bytes) : bytes;
-            boolean mustStop = isDispensable && bytes - allowedBytes > SLACK_BYTES;
-            if (mustStop) {
-                stopped.add(clusterId);
-            }
-            return mustStop;
+            return bytes - allowedBytes > SLACK_BYTES;
+        }
+
+        @Override
+        public void keepStopped() {
+            stopped.add(clusterId);
         }
 
         @Override

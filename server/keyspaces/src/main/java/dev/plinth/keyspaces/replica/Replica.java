@@ -72,6 +72,38 @@ public interface Replica extends AutoCloseable {
     /** Why it has stopped working; null while it works. */
     @Nullable End end();
 
+    /**
+     * Why it should stop although it still works, such as a damaged page or a full disk; null if it
+     * should not. It goes on until the controller calls {@link #endAsWanted}.
+     */
+    default @Nullable End wantedEnd() {
+        return null;
+    }
+
+    /** Ends it, if it still has a reason. Call this only if its group can do without it. */
+    default void endAsWanted() {}
+
+    /** Notes why its group cannot do without it. */
+    default void delayEnd(String reason) {}
+
+    /** Tells an operator why it goes on although it should stop; null unless it does. */
+    default @Nullable String endDelay() {
+        return null;
+    }
+
+    /** Whether a damaged page keeps it from applying entries. */
+    default boolean isStalled() {
+        return false;
+    }
+
+    /** Whether it is connected to another replica of its group. */
+    default boolean isInContact(long replicaId) {
+        return false;
+    }
+
+    /** Proposes an entry that changes nothing, to find out which replicas can store one. */
+    default void probe() {}
+
     /** Follows new settings, such as the quota and the port in its client URLs. */
     void update(Keyspace keyspace);
 

@@ -43,9 +43,9 @@ public record ReplicaRemovalRules(Collection<Long> voters, LongPredicate counts)
      * or give up its files, because it stays in the group and cannot help to commit its own
      * removal.
      *
-     * <p>A caller that wants to stop the replica counts those that are connected, or that report
-     * that they serve. A caller that wants to give up its files counts only those that report the
-     * same leader.
+     * <p>A caller that wants to stop the replica counts those that have just stored an entry. A
+     * caller that wants to give up the files of a closed one counts those that report the same
+     * leader.
      */
     public boolean isDispensable(long replicaId) {
         return Quorum.isMajority(othersCounted(replicaId), voters.size());

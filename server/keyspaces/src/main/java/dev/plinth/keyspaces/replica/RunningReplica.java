@@ -24,6 +24,7 @@ import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.PeerTransport;
+import dev.plinth.server.replication.maintenance.InternalProposer;
 import dev.plinth.server.replication.member.ClusterCalls;
 import dev.plinth.server.replication.peer.endpoints.LeaseEndpoint;
 import dev.plinth.server.replication.peer.endpoints.PeerRoute;
@@ -38,6 +39,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -72,6 +74,9 @@ final class RunningReplica implements Replica {
     private volatile boolean isActive;
     private volatile boolean isKnownToGroup;
     private volatile boolean leavesRepairToExtension;
+    private volatile boolean lacksRoom;
+    private volatile @Nullable End wantedEnd;
+    private volatile @Nullable String endDelay;
 
     /** The replica as the member's extensions see it. */
     private final class Host implements KeyspaceHost {
@@ -236,8 +241,7 @@ final class RunningReplica implements Replica {
         timers.every(
                 TimeUnit.SECONDS.toNanos(1),
                 () -> opened.consensus().expire(clock.monotonicNanos()));
-        timers.every(DAMAGE_CHECK_NANOS, this::checkDamage);
-        timers.every(DAMAGE_CHECK_NANOS, this::checkRoom);
+        timers.every(DAMAGE_CHECK_NANOS, this::checkDamageAndRoom);
         AgentRunner.Driver driver = agents.drive(timers, AgentRunner.Work.UPKEEP);
         timers.quiesceWhenIdle(clusterId(), driver::wake);
         driver.start();
@@ -245,39 +249,89 @@ final class RunningReplica implements Replica {
     }
 
     /**
-     * Ends a damaged replica, unless that would cost the group its quorum. The group would never
-     * recover, since a repair needs that quorum. So until the other replicas have a quorum, this
-     * one serves what it can, like a damaged member.
+     * Tells the controller if the replica should stop. It must not stop by itself: that could cost
+     * the group its quorum, which a repair needs too. So until the other replicas have a quorum,
+     * this one serves what it can, like a damaged member.
      */
-    private void checkDamage() {
-        String stall = opened.consensus().member().damage();
-        if (stall == null && (leavesRepairToExtension || opened.pageDamage().pages() == 0)) {
-            return;
-        }
-        if (isDispensable()) {
-            life.end(End.Kind.DAMAGED, stall != null ? stall : "a page of its database is damaged");
-        } else {
+    private void checkDamageAndRoom() {
+        // A replica must apply every entry, so only its end keeps it from filling the disk.
+        lacksRoom = services().memory().quotas().disk().mustStop();
+        End found = findReasonToEnd();
+        if (found != null && found.kind() == End.Kind.DAMAGED) {
             settings.wake();
         }
-    }
-
-    /**
-     * Ends the replica if it keeps growing on a disk that is almost full. A replica must apply
-     * every entry, so nothing else keeps it from filling the main store's disk.
-     */
-    private void checkRoom() {
-        if (services().memory().quotas().disk().mustStop(isDispensable())) {
-            life.end(End.Kind.FAILED, NO_ROOM);
+        if (!Objects.equals(found, wantedEnd)) {
+            endDelay = null;
+            wantedEnd = found;
+            life.changed();
         }
     }
 
-    private boolean isInContact(long replicaId) {
+    private @Nullable End findReasonToEnd() {
+        String stall = opened.consensus().member().damage();
+        if (stall != null) {
+            return new End(End.Kind.DAMAGED, stall);
+        }
+        if (!leavesRepairToExtension && hasDamagedPage()) {
+            return new End(End.Kind.DAMAGED, "a page of its database is damaged");
+        }
+        return lacksRoom ? new End(End.Kind.FAILED, NO_ROOM) : null;
+    }
+
+    @Override
+    public @Nullable End wantedEnd() {
+        return wantedEnd;
+    }
+
+    @Override
+    public void endAsWanted() {
+        End found = findReasonToEnd();
+        if (found == null) {
+            return;
+        }
+        if (found.kind() == End.Kind.FAILED) {
+            services().memory().quotas().disk().keepStopped();
+        }
+        life.end(found.kind(), found.reason());
+    }
+
+    @Override
+    public void delayEnd(String reason) {
+        End wanted = wantedEnd;
+        if (wanted != null && !reason.equals(endDelay)) {
+            endDelay = reason;
+            life.log()
+                    .warn(
+                            "the replica should stop, but its keyspace needs it",
+                            "cause",
+                            wanted.reason(),
+                            "reason",
+                            reason);
+        }
+    }
+
+    @Override
+    public @Nullable String endDelay() {
+        String reason = endDelay;
+        return reason == null || wantedEnd == null
+                ? null
+                : "its replica should stop, but the keyspace needs it: " + reason;
+    }
+
+    @Override
+    public boolean isStalled() {
+        return opened.consensus().member().damage() != null;
+    }
+
+    @Override
+    public boolean isInContact(long replicaId) {
         return replicaId == id() || transport.connectedSinceNanos(replicaId).isPresent();
     }
 
-    private boolean isDispensable() {
-        List<Long> voters = opened.membership().view().confState().voters();
-        return new ReplicaRemovalRules(voters, this::isInContact).isDispensable(id());
+    @Override
+    public void probe() {
+        // The members' reports show the result, also to a replica that applies nothing.
+        var _ = new InternalProposer(opened.consensus().member()).probe();
     }
 
     private void changed() {

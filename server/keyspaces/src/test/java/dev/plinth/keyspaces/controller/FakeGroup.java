@@ -21,7 +21,10 @@ final class FakeGroup {
         final Runnable onChange;
         Keyspace settings;
         Replica.@Nullable End end;
+        Replica.@Nullable End wantedEnd;
+        @Nullable String endDelay;
         boolean isAwaited;
+        boolean isStalled;
 
         Running(FakeMember member, Keyspace settings, Runnable onChange) {
             this.member = member;
@@ -33,6 +36,11 @@ final class FakeGroup {
             end = new Replica.End(kind, "by the test");
             onChange.run();
         }
+
+        void wantToEnd() {
+            wantedEnd = new Replica.End(Replica.End.Kind.DAMAGED, "by the test");
+            onChange.run();
+        }
     }
 
     final @Nullable Path snapshot;
@@ -40,6 +48,12 @@ final class FakeGroup {
     final Set<Long> removed = new TreeSet<>();
     final Map<Long, Running> running = new TreeMap<>();
     boolean promotes = true;
+    boolean losesProbes;
+    long lastIndex = 1;
+
+    /** The replicas whose disks hang, with the last entry that each has stored. */
+    final Map<Long, Long> hung = new HashMap<>();
+
     private final Map<Long, FakeFiles.Stored> used = new HashMap<>();
     private final FakeCluster cluster;
     private final long clusterId;
@@ -74,6 +88,21 @@ final class FakeGroup {
                                     case "isAnnounced" -> !isSlow && voters.contains(id);
                                     case "refusesAsLearner" -> false;
                                     case "end" -> one.end;
+                                    case "wantedEnd" -> one.wantedEnd;
+                                    case "endAsWanted" -> {
+                                        one.end(Replica.End.Kind.DAMAGED);
+                                        yield one;
+                                    }
+                                    case "delayEnd" -> {
+                                        one.endDelay = (String) arguments[0];
+                                        yield one;
+                                    }
+                                    case "isStalled" -> one.isStalled;
+                                    case "isInContact" -> running.containsKey((Long) arguments[0]);
+                                    case "probe" -> {
+                                        lastIndex += losesProbes ? 0 : 1;
+                                        yield one;
+                                    }
                                     case "update" -> {
                                         one.settings = (Keyspace) arguments[0];
                                         yield one;
@@ -112,7 +141,8 @@ final class FakeGroup {
     }
 
     GroupView view(long replicaId) {
-        return new GroupView(replicaId, leaderId(), voters, Set.of(), removed);
+        long stored = hung.getOrDefault(replicaId, lastIndex);
+        return new GroupView(replicaId, leaderId(), stored, voters, Set.of(), removed);
     }
 
     /** The next change that its leader would make; null if there is none. */

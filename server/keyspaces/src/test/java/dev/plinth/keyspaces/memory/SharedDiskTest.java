@@ -46,14 +46,15 @@ class SharedDiskTest {
 
     @Test
     void replicaStopsOnlyIfItsDatabaseGrows() {
-        assertThat(share.mustStop(true)).as("it was large before").isFalse();
+        assertThat(share.mustStop()).as("it was large before").isFalse();
         databaseBytes -= 5 * SLACK_BYTES;
-        assertThat(share.mustStop(true)).isFalse();
+        assertThat(share.mustStop()).isFalse();
         databaseBytes += SLACK_BYTES;
-        assertThat(share.mustStop(true)).isFalse();
+        assertThat(share.mustStop()).isFalse();
         databaseBytes++;
-        assertThat(share.mustStop(false)).as("the others need it").isFalse();
-        assertThat(share.mustStop(true)).isTrue();
+        assertThat(share.mustStop()).isTrue();
+        assertThat(shared.keepsStopped(1)).as("the others may need it").isFalse();
+        share.keepStopped();
         assertThat(shared.keepsStopped(1)).isTrue();
         resize(2 * OTHER_BYTES);
         assertThat(shared.keepsStopped(1)).isFalse();
@@ -73,7 +74,7 @@ class SharedDiskTest {
         now += SharedDisk.MEASURE_NANOS;
         assertThat(share.mayGrow()).isFalse();
         assertThat(share.usedBytes()).isEqualTo(databaseBytes);
-        assertThat(share.mustStop(true)).isFalse();
+        assertThat(share.mustStop()).isFalse();
         assertThat(share.usedBytes()).isEqualTo(databaseBytes + OTHER_BYTES);
     }
 

@@ -109,7 +109,8 @@ class DiskChargeTest extends OnSmallDisks {
         for (int i = 0; i < 16; i++) {
             assertThat(put(client, "k" + i, MIB)).matches(Status::isOk);
         }
-        assertThat(follower.await(replica -> replica.end() != null).replica().end())
+        follower.await(replica -> replica.wantedEnd() != null).replica().endAsWanted();
+        assertThat(follower.replica().end())
                 .extracting(Replica.End::reason)
                 .isEqualTo(RunningReplica.NO_ROOM);
         follower.replica().close();

@@ -272,7 +272,7 @@ class MemberReplicasTest {
     }
 
     @Test
-    void damagedPageEndsAReplicaThatOthersCanReplace() throws Exception {
+    void damagedPageEndsAReplicaOnlyWhenTheControllerAllowsIt() throws Exception {
         TestHost host = host("b");
         Watched leader = found(host("a"), SHOP);
         Watched follower = join(host, SHOP, 2, leader);
@@ -299,9 +299,12 @@ class MemberReplicasTest {
         Watched reopened = host.open(SHOP);
         assertThatThrownBy(() -> reopened.replica().opened().store().hashKv(0))
                 .isInstanceOf(DatabaseException.Corrupted.class);
-        assertThat(reopened.await(replica -> replica.end() != null).replica().end())
-                .extracting(Replica.End::kind)
-                .isEqualTo(Replica.End.Kind.DAMAGED);
+        Replica damaged = reopened.await(replica -> replica.wantedEnd() != null).replica();
+        damaged.delayEnd("m3 hangs");
+        assertThat(damaged.endDelay()).contains("m3 hangs");
+        assertThat(damaged.end()).isNull();
+        damaged.endAsWanted();
+        assertThat(damaged.end()).extracting(Replica.End::kind).isEqualTo(Replica.End.Kind.DAMAGED);
     }
 
     @Test
