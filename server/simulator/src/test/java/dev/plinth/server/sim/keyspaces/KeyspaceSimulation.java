@@ -38,6 +38,11 @@ public final class KeyspaceSimulation {
     /** Long enough for the check of the backups to see it. */
     private static final long OUTAGE_NANOS = 2500 * SimulationOptions.MILLI;
 
+    /** The first put wakes the replicas' timers, and the others show what these have done. */
+    private static final int HUNG_DISK_PUTS = 3;
+
+    private static final long HUNG_DISK_PAUSE_NANOS = 3 * SimulationOptions.SECOND;
+
     /** What has happened in a run. */
     record Totals(
             long hash, long simulatedSeconds, int answered, SortedMap<String, Integer> counts) {}
@@ -110,6 +115,10 @@ public final class KeyspaceSimulation {
             }
             awaitQuiescence();
             disturbQuiescence();
+            world.active().stream()
+                    .filter(Tenant::canLoseReplica)
+                    .findFirst()
+                    .ifPresent(tenant -> hangDisks(new HungDiskTrial(world, operator, tenant)));
             world.processes().forEach(world.access::requireSame);
             world.processes().forEach(DiskCheck::requireAllCharged);
             world.main.check(true);
@@ -333,6 +342,25 @@ public final class KeyspaceSimulation {
         awaitQuiescence();
     }
 
+    /**
+     * A keyspace must accept puts as long as a majority of its voters have disks that work. Once
+     * all disks work, a repair that had to wait must happen although no client writes.
+     */
+    private void hangDisks(HungDiskTrial trial) {
+        trial.begin();
+        for (int i = 0; i < HUNG_DISK_PUTS; i++) {
+            pass(HUNG_DISK_PAUSE_NANOS);
+            await(
+                    "progress",
+                    trial.tenant + " accepts a write while a minority of its disks hangs",
+                    () -> acceptsWrite(trial.tenant.store));
+        }
+        trial.healDisks();
+        await(trial.tenant + " is repaired once its disks work", trial::finishRepair);
+        world.count("hung disk");
+        awaitQuiescence();
+    }
+
     private void awaitQuiescence() {
         await(
                 "all stores are in step and backed up, all keyspaces rest, and files whose time has come are gone",
@@ -379,11 +407,15 @@ public final class KeyspaceSimulation {
     }
 
     private void await(String what, BooleanSupplier condition) {
+        await("liveness", what, condition);
+    }
+
+    private void await(String check, String what, BooleanSupplier condition) {
         long limit = time.now() + LIMIT_NANOS;
         while (!condition.getAsBoolean()) {
             if (time.now() > limit) {
                 tellState();
-                throw new Violation("liveness", "not within three minutes: " + what);
+                throw new Violation(check, "not within three minutes: " + what);
             }
             pass(STEP_NANOS);
         }

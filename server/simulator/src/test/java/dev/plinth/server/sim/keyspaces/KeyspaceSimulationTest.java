@@ -122,6 +122,14 @@ class KeyspaceSimulationTest {
                                                 "isEmpty",
                                                 MethodTypeDesc.of(ConstantDescs.CD_boolean)))),
 
+        /** A report is trusted: a replica stops because another, whose disk hangs, serves. */
+        HUNG_REPLICA_COUNTS(
+                "progress",
+                17,
+                "keyspaces.controller.StopCheck",
+                "hasStored",
+                atStart(code -> code.iconst_1().ireturn())),
+
         /** An idle store misses an event: nobody looks at the target for a quiescent keyspace. */
         IDLE_BACKUP_IS_NOT_WATCHED(
                 "backup",
@@ -216,6 +224,7 @@ class KeyspaceSimulationTest {
                             "trouble for the doctor",
                             "advice followed",
                             "flood",
+                            "hung disk",
                             "idle damage",
                             "member lost",
                             "steward defragments",

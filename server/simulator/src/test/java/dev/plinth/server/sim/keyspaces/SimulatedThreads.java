@@ -25,6 +25,7 @@ final class SimulatedThreads implements AgentRunner {
     private static final long PAUSE_NANOS_MAX = TimeUnit.DAYS.toNanos(1);
     private static final long WAKE_NANOS = 100_000;
     private static final long TASK_NANOS = 1_000_000;
+    private static final long HUNG_DISK_POLL_NANOS = 100_000_000;
 
     private final KeyspaceProcess process;
     private final Timeline time;
@@ -171,6 +172,10 @@ final class SimulatedThreads implements AgentRunner {
         private void turn() {
             dueAt = NEVER;
             if (!isRunning || hasFailed) {
+                return;
+            }
+            if (work == Work.LOG && process.world.isDiskHung(process.machine)) {
+                plan(HUNG_DISK_POLL_NANOS);
                 return;
             }
             try {

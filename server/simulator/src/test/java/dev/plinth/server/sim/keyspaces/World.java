@@ -28,10 +28,12 @@ import java.time.ZoneOffset;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -63,6 +65,7 @@ final class World {
     private final Map<Integer, KeyspaceProcess> processes = new TreeMap<>();
     private final Map<Integer, MemberSupervisor> supervisors = new HashMap<>();
     private final Map<Integer, Long> shortDisks = new HashMap<>();
+    private final Set<Integer> hungDisks = new HashSet<>();
     private final Map<Long, Tenant> tenants = new LinkedHashMap<>();
     private final Map<Path, Supplier<StoreModel>> snapshots = new HashMap<>();
     private final SortedMap<String, Integer> counts = new TreeMap<>();
@@ -217,6 +220,17 @@ final class World {
     /** Null unless the disk is short. */
     @Nullable Long freeBytes(SimulatedMember machine) {
         return shortDisks.get(machine.index());
+    }
+
+    /** Keeps all replicas on a member from writing their logs, or lets them go on. */
+    void setDiskHung(SimulatedMember machine, boolean isHung) {
+        time.tell(() ->
+                "member %d: its disk %s".formatted(machine.index(), isHung ? "hangs" : "works"));
+        var _ = isHung ? hungDisks.add(machine.index()) : hungDisks.remove(machine.index());
+    }
+
+    boolean isDiskHung(SimulatedMember machine) {
+        return hungDisks.contains(machine.index());
     }
 
     List<KeyspaceProcess> processes() {
