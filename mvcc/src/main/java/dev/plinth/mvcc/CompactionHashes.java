@@ -23,7 +23,11 @@ final class CompactionHashes {
         }
     }
 
-    /** The hash of the compaction at exactly this revision. */
+    /**
+     * Returns the hash of the compaction at exactly {@code revision}, or null if none is kept.
+     *
+     * @param currentRevision the store's revision, which is only copied into the result
+     */
     synchronized @Nullable HashResult find(long revision, long currentRevision) {
         Entry entry = entries.get(revision);
         return entry == null

@@ -32,26 +32,29 @@ import org.jspecify.annotations.Nullable;
  * compaction. Handles one compaction at a time, in small steps, so that it never blocks the apply
  * thread for longer than one step. One background thread drives it.
  *
- * <p>A compaction first goes through the index, a few leaves at a time with the apply lock held,
- * and removes outdated revisions. Then it goes through the key bucket, with one page-store
- * transaction per step. It deletes the entries that the index no longer contains and hashes the
- * entries that it sees. The last step also records in the same transaction that the compaction is
- * finished. After a crash in between, the database only says that it was accepted, and the next
- * start resumes it.
+ * <p>A compaction first goes through the key index, which maps keys to their revisions, and removes
+ * outdated revisions. It does a few leaves at a time, holding the <em>apply lock</em>, which keeps
+ * writes out. Then it scans the database's bucket {@code key}, which has an entry for each change,
+ * with one page-store transaction per step. It deletes the entries that the index no longer
+ * contains and hashes the entries that it sees. The last step also records in the same transaction
+ * that the compaction is finished. After a crash in between, the database only says that it was
+ * accepted, and the next start resumes it.
  *
- * <p>A compaction skips damaged pages, or the file would grow for ever. Those may keep outdated
- * puts, so from there on it keeps all tombstones: without them, deleted keys would return if the
- * index were built from the file. Such a compaction fails for its caller, and does not count as
- * finished.
+ * <p>A compaction skips damaged pages, or the file would grow for ever. A skipped page may contain
+ * outdated puts, so from there on the compaction keeps all tombstones (the entries for deletions):
+ * without them, deleted keys would return if the index were built from the file. Such a compaction
+ * fails for its caller, and does not count as finished.
  *
- * <p>The same thread saves the index, because {@link SavedIndex} and a compaction must take turns.
+ * <p>The same thread saves the index to a file ({@link SavedIndex}), because a compaction must not
+ * change the index during a save.
  */
 public final class Compactor {
     private static final int LEAVES_PER_STEP = 8;
 
     /**
-     * About a millisecond of work, which is how long a request may have to wait for this core. A
-     * larger batch is divided into such steps, and its pause with it.
+     * About a millisecond of work, which is how long a request may have to wait for this core. If
+     * the options ask for larger batches, each is divided into steps of this size, and the pause
+     * per batch is divided among these steps.
      */
     private static final int ENTRIES_PER_STEP_MAX = 250;
 
@@ -61,15 +64,17 @@ public final class Compactor {
      */
     private static final int BYTES_PER_STEP_MAX = 1 << 20;
 
-    /** Is told about each compaction, on the compactor's thread. It must return quickly. */
+    /**
+     * An observer is told about each compaction, on the compactor's thread. It must return quickly.
+     */
     public interface Observer {
-        /** The deletion of the history up to this revision begins. */
+        /** Called when the deletion of the history up to this revision begins. */
         default void begun(long revision) {}
 
         /**
-         * The history is deleted.
+         * Called when the history is deleted.
          *
-         * @param hash of the entries that the compaction has seen
+         * @param hash the hash of the entries that the compaction has seen
          * @param isHashKept whether it has seen all of them, so that members can compare the hash
          */
         default void finished(HashResult hash, boolean isHashKept) {}
@@ -82,8 +87,11 @@ public final class Compactor {
         /** Revision of the compaction before this one; -1 if there was none. */
         private final long previous;
 
-        /** False after a restart: entries that were deleted before are missing in the hash. */
-        private final boolean keepHash;
+        /**
+         * False for a compaction that resumes after a restart: its hash lacks the entries that it
+         * deleted before.
+         */
+        private final boolean mayKeepHash;
 
         private final CompletableFuture<Void> done = new CompletableFuture<>();
         private final Crc32c crc = new Crc32c();
@@ -95,11 +103,11 @@ public final class Compactor {
         /** Where to continue in the key bucket; null until the index is done. */
         private byte @Nullable [] nextRevision;
 
-        /** For the scan of the key bucket, when the index is done. */
+        /** A cache for the index lookups that the scan of the key bucket makes. */
         private final NewestRevisions newest;
 
         /** Whether the compacted index still has revisions up to {@link #revision}. */
-        private boolean keepsAnything;
+        private boolean indexKeepsOldRevisions;
 
         /** Whether the deletion has begun. From then on, no {@link HeldRevision} can delay it. */
         private boolean hasBegun;
@@ -110,10 +118,10 @@ public final class Compactor {
         /** Whether a damaged page has ended the last batch. */
         private boolean isAtDamage;
 
-        Job(long revision, long previous, boolean keepHash) {
+        Job(long revision, long previous, boolean mayKeepHash) {
             this.revision = revision;
             this.previous = previous;
-            this.keepHash = keepHash;
+            this.mayKeepHash = mayKeepHash;
             this.newest = new NewestRevisions(revision);
             crc.update("key".getBytes(US_ASCII)); // the bucket's name, as in etcd
         }
@@ -127,18 +135,24 @@ public final class Compactor {
     private final int batchLimit;
     private final long pauseNanos;
     private final ArrayDeque<Job> jobs = new ArrayDeque<>();
+
+    /** The results of {@link #saveIndexSoon} that are not complete yet. */
     private final List<CompletableFuture<Void>> awaitedSaves = new ArrayList<>();
+
     private final KeyValueView pair = new KeyValueView();
     private final ByteView key = new ByteView();
     private final ByteView value = new ByteView();
     private long notBeforeNanos;
     private boolean isPausing;
 
-    /** Whether the last compaction has left entries behind, which others do not hash. */
-    private boolean hasLeftovers;
+    /**
+     * Whether the last compaction met damage. It then left entries that other members have deleted,
+     * so the next hash cannot be compared with theirs.
+     */
+    private boolean hasSkippedDamage;
 
-    /** Null while the store is being replaced or closed. */
-    private @Nullable SavedIndex saved;
+    /** Saves the index to its file; null while the store is being replaced or closed. */
+    private @Nullable SavedIndex savedIndex;
 
     private final LongAdder deletedEntries = new LongAdder();
     private volatile Runnable wakeUp = () -> {};
@@ -181,9 +195,14 @@ public final class Compactor {
         }
     }
 
-    /** Adds a compaction. The result completes when its data is deleted. */
-    CompletionStage<Void> schedule(long revision, long previous, boolean keepHash) {
-        Job job = new Job(revision, previous, keepHash);
+    /**
+     * Adds a compaction. The result completes when its data is deleted.
+     *
+     * @param previous the revision of the compaction before it; -1 if there was none
+     * @param mayKeepHash false if it resumes after a restart, so that its hash is incomplete
+     */
+    CompletionStage<Void> schedule(long revision, long previous, boolean mayKeepHash) {
+        Job job = new Job(revision, previous, mayKeepHash);
         synchronized (jobs) {
             jobs.add(job);
         }
@@ -211,32 +230,41 @@ public final class Compactor {
             jobs.clear();
         }
         isPausing = false;
-        if (saved != null) {
-            saved.close();
-            saved = null;
+        if (savedIndex != null) {
+            savedIndex.close();
+            savedIndex = null;
         }
     }
 
-    /** Call this when the store has a new state. */
+    /** Switches to the saved index of a state that the store has just read from its database. */
     synchronized void use(RestoredState restored) {
-        saved = restored.saved();
+        savedIndex = restored.saved();
         restored.published().backend().indexSupport().onGrowth(() -> wakeUp.run());
         wakeUp.run();
     }
 
-    /** Does one step of saving the index, if one is due. {@link #doWork} includes this. */
+    /**
+     * Does one step of saving the index if one is due, and returns whether it did. {@link #doWork}
+     * includes this.
+     */
     public synchronized boolean saveIndexStep() {
-        if (saved == null || isInIndex() || !saved.hasWork() || backend().damage() != null) {
+        if (savedIndex == null
+                || isCompactingIndex()
+                || !savedIndex.hasWork()
+                || backend().damage() != null) {
             return false;
         }
         try {
-            if (saved.step(store) && !awaitedSaves.isEmpty() && !saved.hasWork()) {
+            // step returns true when the save has ended. Waiters also wait for a further save that
+            // is already due.
+            if (savedIndex.step(store) && !awaitedSaves.isEmpty() && !savedIndex.hasWork()) {
                 backend().forceCommit();
                 awaitedSaves.forEach(done -> done.complete(null));
                 awaitedSaves.clear();
             }
         } catch (DatabaseException.Corrupted e) {
-            // No revision may be deleted before this save has ended.
+            // A compaction may only delete revisions after the save. It has failed, so stop all
+            // writing.
             backend().stopWriting(e);
         }
         return true;
@@ -244,11 +272,11 @@ public final class Compactor {
 
     /**
      * Saves the index soon, so that the next start need not read a page that is known to be
-     * damaged. The result completes once that is durable, if ever.
+     * damaged. The result completes once the save is durable, and never if no save is possible.
      */
     public synchronized CompletionStage<Void> saveIndexSoon() {
-        if (saved != null) {
-            saved.saveSoon();
+        if (savedIndex != null) {
+            savedIndex.saveSoon();
             wakeUp.run();
         }
         CompletableFuture<Void> done = new CompletableFuture<>();
@@ -260,21 +288,24 @@ public final class Compactor {
         return store.published().backend();
     }
 
-    /** Saves the index if that shortens the next start. Call this after the last entry. */
+    /**
+     * Saves the index if that shortens the next start. Call this at a stop, after the last log
+     * entry is applied.
+     */
     public synchronized void saveIndexForStart() {
-        if (saved != null
-                && !isInIndex()
-                && saved.isWorthSavingAtStop()
+        if (savedIndex != null
+                && !isCompactingIndex()
+                && savedIndex.isWorthSavingAtStop()
                 && backend().damage() == null) {
             boolean isDone = false;
             while (!isDone) {
-                isDone = saved.step(store);
+                isDone = savedIndex.step(store);
             }
         }
     }
 
     /** Whether a compaction is part of the way through the index, which must not be saved then. */
-    private boolean isInIndex() {
+    private boolean isCompactingIndex() {
         synchronized (jobs) {
             Job job = jobs.peek();
             return job != null && job.hasBegun && job.nextKey != null;
@@ -325,7 +356,8 @@ public final class Compactor {
 
     private void step(Job job) {
         if (job.nextKey != null) {
-            // Without a pause, the next step would get the lock before the waiting thread is awake.
+            // Pause if a thread waits for the apply lock. Otherwise, the next step would take the
+            // lock again before that thread is awake.
             isPausing = compactIndex(job);
         } else if (scanStep(job)) {
             finish(job);
@@ -337,10 +369,11 @@ public final class Compactor {
     /** Processes a few leaves. Returns whether another thread had to wait for that. */
     private boolean compactIndex(Job job) {
         PublishedState now = store.published();
-        boolean isInTheWay;
-        now.backend().beginMaintenance();
+        boolean hasDelayedOthers;
+        now.backend().beginMaintenance(); // takes the apply lock
         try {
-            // The index may contain a part of the entry that has failed.
+            // If damage has made a log entry fail, the index may contain some of its changes, which
+            // must not be published.
             now.backend().requireUndamaged();
             byte[] next = job.nextKey;
             for (int i = 0; next != null && i < LEAVES_PER_STEP; i++) {
@@ -348,19 +381,20 @@ public final class Compactor {
             }
             job.nextKey = next;
             store.publishIndex();
-            isInTheWay = now.backend().isApplyLockAwaited();
+            hasDelayedOthers = now.backend().isApplyLockAwaited();
         } finally {
             now.backend().endMaintenance();
         }
         if (job.nextKey == null) {
             startScan(job, now.backend());
         }
-        return isInTheWay;
+        return hasDelayedOthers;
     }
 
     private void startScan(Job job, Backend backend) {
-        job.nextRevision = new byte[RevisionKey.PUT_BYTES];
-        Objects.requireNonNull(saved).compacted();
+        job.nextRevision = new byte[RevisionKey.PUT_BYTES]; // all zeros: before the first entry
+        // Make a save due, because the saved index still has the removed revisions.
+        Objects.requireNonNull(savedIndex).compacted();
         // The data to delete must be in the page store, and so must the record that this compaction
         // was accepted.
         backend.flush();
@@ -368,7 +402,8 @@ public final class Compactor {
         int ticket = backend.epochs().pin();
         try {
             PublishedState pinned = store.published();
-            job.keepsAnything = pinned.index().newReader().knowsUpTo(pinned.root(), job.revision);
+            job.indexKeepsOldRevisions =
+                    pinned.index().newReader().knowsUpTo(pinned.root(), job.revision);
         } finally {
             backend.epochs().unpin(ticket);
         }
@@ -389,13 +424,16 @@ public final class Compactor {
                 Bucket meta = Objects.requireNonNull(write.bucket(SchemaBucket.META.nameBytes()));
                 meta.put(
                         MetaKeys.finishedCompactRevision(),
-                        RevisionKey.encode(job.revision, 0, false));
+                        RevisionKey.encode(job.revision, /* sub= */ 0, /* tombstone= */ false));
             }
         });
         return job.isAtDamage ? !skipDamage(job, backend) : last[0];
     }
 
-    /** Moves to the next entry that can be read. Returns false if there is none. */
+    /**
+     * Sets the job's position to the next entry that can be read. Returns false if there is none
+     * after the present position.
+     */
     private static boolean skipDamage(Job job, Backend backend) {
         job.isAtDamage = false;
         try (ReadTransaction read = backend.flushedRead()) {
@@ -409,8 +447,8 @@ public final class Compactor {
     }
 
     /**
-     * Moves to a key, or to the next entry for null. Returns false at the end and at a damaged
-     * page.
+     * Moves the cursor to the key {@code to}, or to the next entry if that is null. Returns false
+     * at the end, and at a damaged page, which it notes in the job.
      */
     private static boolean move(Job job, Cursor cursor, byte @Nullable [] to) {
         try {
@@ -422,7 +460,10 @@ public final class Compactor {
         }
     }
 
-    /** Returns whether no entries of the compaction are left after this batch. */
+    /**
+     * Hashes the next entries, and deletes those that the index no longer has. Returns true if the
+     * scan has reached its end or a damaged page.
+     */
     private boolean scanBatch(Job job, WriteTransaction write, PublishedState pinned) {
         Bucket bucket = Objects.requireNonNull(write.bucket(SchemaBucket.KEY.nameBytes()));
         IndexReader index = pinned.index().newReader();
@@ -443,32 +484,33 @@ public final class Compactor {
             }
             int sub = RevisionKey.sub(key.segment(), key.offset());
             pair.wrap(value.segment(), value.offset(), value.length());
-            boolean known = index.contains(pinned.root(), pair.key(), main, sub, job.newest);
-            hash(job, main, known);
+            boolean isInIndex = index.contains(pinned.root(), pair.key(), main, sub, job.newest);
+            hash(job, main, isInIndex);
             bytes += value.length();
-            job.nextRevision = RevisionKey.encode(main, sub + 1, false);
-            boolean isGuard =
+            job.nextRevision = RevisionKey.encode(main, sub + 1, /* tombstone= */ false);
+            boolean isKeptTombstone =
                     job.damage != null
                             && RevisionKey.isTombstone(key.segment(), key.offset(), key.length());
-            if (!known && !isGuard) {
+            if (!isInIndex && !isKeptTombstone) {
                 cursor.delete();
                 deletedEntries.increment();
             }
-            more = move(job, cursor, null);
+            more = move(job, cursor, /* to= */ null);
         }
         return !more;
     }
 
     /**
-     * Adds the entry to the hash if HashKV at this revision would include it. Up to the previous
-     * compaction's revision, obsolete entries do not count, except that all count if nothing is
-     * left, as in etcd. Tombstones at exactly that revision never count, because some etcd releases
-     * delete them and others do not.
+     * Adds the current entry to the hash if HashKV at the job's revision would include it. Up to
+     * the previous compaction's revision, an entry counts only if the index still has it. But as in
+     * etcd, all of these entries count if the index keeps no revision up to the job's. Tombstones
+     * at exactly the previous compaction's revision never count, because some etcd releases delete
+     * them and others do not.
      */
-    private void hash(Job job, long main, boolean known) {
+    private void hash(Job job, long main, boolean isInIndex) {
         boolean tombstone = RevisionKey.isTombstone(key.segment(), key.offset(), key.length());
         boolean skipped =
-                (main <= job.previous && job.keepsAnything && !known)
+                (main <= job.previous && job.indexKeepsOldRevisions && !isInIndex)
                         || (main == job.previous && tombstone);
         if (!skipped) {
             job.crc.update(key.segment(), key.offset(), key.length());
@@ -479,7 +521,7 @@ public final class Compactor {
     private void finish(Job job) {
         job.scan.close();
         DatabaseException.Corrupted damage = job.damage;
-        boolean isHashKept = job.keepHash && damage == null && !hasLeftovers;
+        boolean isHashKept = job.mayKeepHash && damage == null && !hasSkippedDamage;
         if (isHashKept) {
             store.keepCompactionHash(job.revision, job.previous, job.crc.value());
         }
@@ -492,7 +534,7 @@ public final class Compactor {
         synchronized (jobs) {
             jobs.remove(job);
         }
-        hasLeftovers = damage != null;
+        hasSkippedDamage = damage != null;
         if (damage == null) {
             job.done.complete(null);
         } else {

@@ -9,27 +9,29 @@ import org.jspecify.annotations.Nullable;
  * the meantime does not cut it off.
  *
  * <p>Between two reads, it pins neither memory nor pages. It only delays the deletion of history,
- * for a limited time: see {@link HeldRevisions}. Any thread.
+ * for a limited time: see {@link HeldRevisions}. Any thread may use it.
  */
 public final class HeldRevision implements AutoCloseable {
     private final KeyValueStore store;
-    private final HeldRevisions all;
+    private final HeldRevisions holds;
     private final long revision;
 
     /**
-     * The state to read from, if a leader's snapshot has replaced it with one that lacks this
-     * revision.
+     * The store's former state, if a leader's snapshot has replaced it with one that lacks this
+     * revision. Reads then use this former state.
      */
     private @Nullable PublishedState replaced;
 
-    /** Keeps the memory and pages of {@link #replaced} from being reused. */
+    /**
+     * The handle of the pin that keeps the memory and pages of {@link #replaced} from being reused.
+     */
     private int replacedTicket;
 
-    private boolean isOver;
+    private boolean isEnded;
 
-    HeldRevision(KeyValueStore store, HeldRevisions all, long revision) {
+    HeldRevision(KeyValueStore store, HeldRevisions holds, long revision) {
         this.store = store;
-        this.all = all;
+        this.holds = holds;
         this.revision = revision;
     }
 
@@ -45,7 +47,7 @@ public final class HeldRevision implements AutoCloseable {
     public synchronized ReadView read() {
         // Ending the hold takes the same lock. So nothing that the view needs is deleted before the
         // view has pinned it.
-        if (isOver) {
+        if (isEnded) {
             throw Reason.COMPACTED.exception();
         }
         PublishedState old = replaced;
@@ -56,8 +58,8 @@ public final class HeldRevision implements AutoCloseable {
      * Pins the old state and reads from it from now on, because a leader's snapshot that lacks this
      * revision is about to replace it.
      */
-    synchronized void keep(PublishedState old) {
-        if (!isOver && replaced == null) {
+    synchronized void pinReplacedState(PublishedState old) {
+        if (!isEnded && replaced == null) {
             replaced = old;
             replacedTicket = old.backend().epochs().pin();
         }
@@ -67,18 +69,19 @@ public final class HeldRevision implements AutoCloseable {
         return replaced != null;
     }
 
+    /** Makes further reads fail, and unpins the replaced state if there is one. */
     synchronized void end() {
         PublishedState old = replaced;
-        if (!isOver && old != null) {
+        if (!isEnded && old != null) {
             old.backend().epochs().unpin(replacedTicket);
         }
-        isOver = true;
+        isEnded = true;
     }
 
     /** Call this when the response is complete or aborted. Closing twice does nothing. */
     @Override
     public void close() {
         end();
-        all.released(this);
+        holds.released(this);
     }
 }

@@ -13,9 +13,10 @@ import org.jspecify.annotations.Nullable;
  * nothing while an older response is still being sent. No new response can start below that
  * revision, so it only waits for those already in progress. Because a client may be arbitrarily
  * slow, it waits at most {@link #WAIT_NANOS_MAX} for each; after that, the response ends with an
- * error. A state that a leader's snapshot has replaced is kept for its readers in the same way.
+ * error. If a leader's snapshot replaces the store's state and lacks a held revision, the old state
+ * is kept for that response, with the same time limit.
  *
- * <p>Any thread. The lock is only held during a map operation.
+ * <p>Any thread may use it. The lock is only held during a map operation.
  */
 final class HeldRevisions {
     /** How long a response may delay a compaction. */
@@ -23,7 +24,10 @@ final class HeldRevisions {
 
     private static final long NOT_AWAITED = Long.MIN_VALUE;
 
-    /** Each held revision, and since when a compaction or replacement has waited for it. */
+    /**
+     * Maps each hold to the time since which a compaction or replacement has waited for it, or to
+     * {@link #NOT_AWAITED}.
+     */
     private final Map<HeldRevision, Long> held = new HashMap<>();
 
     /** History below this revision may be incomplete. */
@@ -45,25 +49,27 @@ final class HeldRevisions {
         if (revision < deletedBelow) {
             return null;
         }
-        HeldRevision made = new HeldRevision(store, this, revision);
-        held.put(made, NOT_AWAITED);
-        return made;
+        HeldRevision hold = new HeldRevision(store, this, revision);
+        held.put(hold, NOT_AWAITED);
+        return hold;
     }
 
+    /** Forgets a hold that was closed, and wakes the threads that may wait for it. */
     void released(HeldRevision one) {
-        Runnable told;
+        Runnable callback;
         synchronized (this) {
             if (held.remove(one) == null) {
                 return;
             }
             notifyAll();
-            told = wakeUp;
+            callback = wakeUp;
         }
-        told.run();
+        callback.run();
     }
 
     /**
-     * Ends the holds that have delayed a compaction or replacement for too long.
+     * Ends the holds that have delayed a compaction or replacement for too long. The wait for a
+     * hold counts from the first call that finds it delaying one.
      *
      * @param compactRevision revision of the newest compaction that is waiting to delete; -1 if
      *     there is none
@@ -87,9 +93,10 @@ final class HeldRevisions {
     }
 
     /**
-     * Asks to delete the data that only revisions below this one need.
+     * Allows a compaction to delete the history below {@code compactRevision}, unless a response
+     * still needs it. Afterwards, no revision below it can be held.
      *
-     * @return false if such a revision is still held
+     * @return false if the compaction must wait
      */
     synchronized boolean beginDeletion(long compactRevision) {
         for (HeldRevision one : held.keySet()) {
@@ -103,12 +110,13 @@ final class HeldRevisions {
 
     /**
      * Call this before the store switches to a leader's snapshot, whose history is incomplete below
-     * {@code newDeletedBelow}. The holds below that revision keep the old state.
+     * {@code newDeletedBelow}. The holds below that revision pin the old state, and read from it
+     * from now on.
      */
     synchronized void replace(PublishedState old, long newDeletedBelow) {
         for (HeldRevision one : held.keySet()) {
             if (one.revision() < newDeletedBelow) {
-                one.keep(old);
+                one.pinReplacedState(old);
             }
         }
         deletedBelow = Math.max(deletedBelow, newDeletedBelow);

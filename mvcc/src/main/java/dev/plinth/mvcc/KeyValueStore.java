@@ -28,15 +28,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * etcd's multi-version key-value store, on top of a {@link Backend}.
  *
- * <p>Only the apply thread may call {@link #write}, {@link #compact} and {@link #restore}. {@link
- * #compactor()} belongs to a background thread. Any thread may call the other methods.
+ * <p>Only the apply thread, which applies raft's committed entries, may call {@link #write}, {@link
+ * #compact} and {@link #restore}. {@link #compactor()} belongs to a background thread. Any thread
+ * may call the other methods.
  *
  * <p>The newest state is a single immutable object, {@code published}, which a write transaction
  * replaces when it ends. A reader pins an epoch, which keeps the memory and pages that it can see
  * from being reused, and loads that object. It then finds keys in the index as of that moment, and
- * their values in the write buffer or the page store ({@link Backend} explains the order of the
- * loads). A compaction first increases {@code compactRevision}. Readers load that last, so they
- * never look for data that is being deleted.
+ * their values in the write buffer or, if they were flushed, in the page store, which is the
+ * database file. A compaction first increases {@code compactRevision}. Readers load that last, so
+ * they never look for data that is being deleted.
  */
 public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     private static final long CLOSE_WAIT_SECONDS = 10;
@@ -50,7 +51,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     private final NamespaceQuotas quotas = new NamespaceQuotas();
     private final WriteView writeView;
 
-    /** The states before each {@link #restore} whose indexes may still have readers. */
+    /** The states that {@link #restore} has replaced, and whose indexes may still have readers. */
     private final List<PublishedState> replaced = new ArrayList<>();
 
     private volatile PublishedState published;
@@ -68,7 +69,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         this.watchHub = new WatchHub(new StoreHistory(this), published.revision());
     }
 
-    private void countNamespaces() {
+    /** Reads the quotas on key prefixes from the current state, and counts their usage. */
+    private void restoreQuotas() {
         try (ReadView view = read()) {
             quotas.restore(view.liveKeys());
             quotas.published(view.revision());
@@ -86,7 +88,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         RestoredState restored = RestoredState.from(backend, lessor, options);
         KeyValueStore store = new KeyValueStore(restored, lessor, options);
         store.compactor.use(restored);
-        store.countNamespaces();
+        store.restoreQuotas();
         store.resumeCompaction(restored);
         return store;
     }
@@ -94,7 +96,9 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     private void resumeCompaction(RestoredState restored) {
         if (restored.compactRevision() > restored.finishedCompactRevision()) {
             compactor.schedule(
-                    restored.compactRevision(), restored.finishedCompactRevision(), false);
+                    restored.compactRevision(),
+                    restored.finishedCompactRevision(),
+                    /* mayKeepHash= */ false);
         }
     }
 
@@ -112,7 +116,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     /** Opens a view of the current state. */
     public ReadView read() {
-        return read(Long.MAX_VALUE);
+        return read(/* heldRevision= */ Long.MAX_VALUE);
     }
 
     /**
@@ -148,13 +152,16 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
             if (compactRevision <= seen.revision() || heldRevision < Long.MAX_VALUE) {
                 return view;
             }
-            // The state has changed and was compacted since. A reader of the current state must not
-            // get an error because of that.
+            // Since we loaded the state, a compaction has passed its revision. A read of the
+            // current state must not fail as compacted, so load the newer state.
             view.close();
         }
     }
 
-    /** Call this with an epoch pinned, which then keeps the index from being freed. */
+    /**
+     * Throws if the store is closed. Pin an epoch first, so that the index is not freed after this
+     * check.
+     */
     void requireOpen() {
         if (isClosed) {
             throw new DatabaseException.NotOpen();
@@ -162,8 +169,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
-     * Opens a view of a state that {@link #restore} has replaced. Something else must keep that
-     * state open.
+     * Opens a view of a state that {@link #restore} has replaced. The caller must already have that
+     * state pinned, so that it is still open.
      */
     ReadView readReplaced(PublishedState old, long heldRevision) {
         return view(old, old.backend().epochs().pin(), heldRevision);
@@ -171,6 +178,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     private ReadView view(PublishedState seen, int ticket, long heldRevision) {
         Backend backend = seen.backend();
+        // Load the write buffer before the page store's state (the generation). A flush in between
+        // then cannot hide a revision from both.
         RevisionSegment[] segments = backend.revisions().segments();
         Generation generation = backend.generation();
         return new PinnedView(
@@ -197,12 +206,12 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     /** Deletes keys one after another, in one write transaction. */
     public void deleteAll(List<byte[]> keys) {
         try (WriteView txn = write()) {
-            keys.forEach(key -> txn.deleteRange(key, null));
+            keys.forEach(key -> txn.deleteRange(key, /* end= */ null));
             txn.end();
         }
     }
 
-    /** Publishes the result of a write transaction. */
+    /** Makes the result of a write transaction visible to readers, quotas and watchers. */
     void publish(long revision, Changes changes) {
         PublishedState old = published;
         publish(new PublishedState(old.backend(), old.index(), old.index().publish(), revision));
@@ -222,6 +231,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     private void publish(PublishedState next) {
         published = next;
+        // Begin a new epoch, and let the index reuse its replaced nodes once the readers of earlier
+        // epochs are gone.
         next.index().published(next.backend().epochs().advance());
     }
 
@@ -234,7 +245,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
      * #compactor()} deletes the data later, in steps.
      *
      * @return completes when the data is deleted, for requests with {@code physical} set
-     * @throws MvccException compacted (also for 0 after any compaction) or future revision
+     * @throws MvccException if the revision is in the future, or is not above that of the last
+     *     compaction
      */
     public CompletionStage<Void> compact(long revision) {
         if (revision <= compactRevision) {
@@ -246,18 +258,18 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         }
         Backend backend = now.backend();
         long previous = compactRevision;
-        backend.beginMaintenance();
+        backend.beginMaintenance(); // takes the lock that changes of the backend need
         try {
             backend.put(
                     SchemaBucket.META,
                     MetaKeys.scheduledCompactRevision(),
-                    RevisionKey.encode(revision, 0, false));
+                    RevisionKey.encode(revision, /* sub= */ 0, /* tombstone= */ false));
         } finally {
             backend.endMaintenance();
         }
         compactRevision = revision;
         // Jobs run one after another, so the previous one will be complete when this one starts.
-        return compactor.schedule(revision, previous, true);
+        return compactor.schedule(revision, previous, /* mayKeepHash= */ true);
     }
 
     /** Completes when the data of all compactions accepted so far is deleted. */
@@ -265,14 +277,15 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         return compactor.barrier();
     }
 
-    /** Deletes the data of accepted compactions in small steps. */
+    /** Returns the compactor, which deletes the data of accepted compactions in small steps. */
     public Compactor compactor() {
         return compactor;
     }
 
     /**
-     * HashKV: CRC-32C over the key bucket as of a revision, or the current state for 0. Below 0,
-     * there are no keys. This scans the whole bucket, so do not call it on the apply thread.
+     * Computes etcd's HashKV: a CRC-32C over the key bucket as of a revision. Revision 0 means the
+     * current one, and a negative revision gives the hash of no keys. This scans the whole bucket,
+     * so do not call it on the apply thread.
      *
      * @throws MvccException compacted or future revision
      */
@@ -289,8 +302,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
-     * Live keys and history per prefix, at the current revision. This scans the whole key bucket,
-     * so do not call it on the apply thread.
+     * Measures the space that live keys and history take per key prefix, at the current revision.
+     * This scans the whole key bucket, so do not call it on the apply thread.
      *
      * @param limit how many prefixes to name at most
      * @throws MvccException compacted, if the scan takes so long that a compaction stops waiting
@@ -309,6 +322,9 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         compactionHashes.add(revision, previous, hash);
     }
 
+    // The next three methods serve watchers that ask for prev_kv: the pair that the key had just
+    // before the change at modRevision.
+
     @Override
     public byte[] withPrevious(byte[] event, byte[] key, long modRevision) {
         return Objects.requireNonNull(withPrevious(event, key, modRevision, Integer.MAX_VALUE));
@@ -317,9 +333,11 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     @Override
     public int sizeWithPrevious(byte[] event, byte[] key, long modRevision) {
         try (ReadView view = read()) {
-            RangeResult found = view.range(RangeQuery.of(key, null, 0, modRevision - 1));
+            RangeResult found =
+                    view.range(
+                            RangeQuery.of(key, /* end= */ null, /* limit= */ 0, modRevision - 1));
             int added = found.size() == 0 ? 0 : EventEncoder.previousSize(found.encodedSize(0));
-            found.recheck();
+            found.recheck(); // throws if a page that we have read is damaged
             return event.length + added;
         } catch (MvccException compacted) {
             return event.length;
@@ -330,7 +348,9 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     public byte @Nullable [] withPrevious(
             byte[] event, byte[] key, long modRevision, int addedBytesMax) {
         try (ReadView view = read()) {
-            RangeResult found = view.range(RangeQuery.of(key, null, 0, modRevision - 1));
+            RangeResult found =
+                    view.range(
+                            RangeQuery.of(key, /* end= */ null, /* limit= */ 0, modRevision - 1));
             if (found.size() == 0) {
                 return event;
             }
@@ -380,7 +400,7 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
         compactRevision = restored.compactRevision();
         published = restored.published();
         writeView.use(published);
-        countNamespaces();
+        restoreQuotas();
         old.backend().epochs().advance();
         synchronized (replaced) {
             replaced.add(old);
@@ -419,8 +439,9 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
     }
 
     /**
-     * The part of that memory that holds keys and revisions. Replaced nodes do not count, because
-     * the next write after their last reader reuses them. Other threads see it a little late.
+     * The part of {@link #indexMemoryBytes} that holds keys and revisions. Replaced nodes do not
+     * count, because the next write after their last reader reuses them. Other threads see it a
+     * little late.
      */
     public long indexUsedBytes() {
         return published.index().liveBytes();
@@ -428,7 +449,8 @@ public final class KeyValueStore implements PreviousPairs, AutoCloseable {
 
     /**
      * Stops a running compaction; it resumes the next time the store opens. Refuses new views, and
-     * waits for the open ones like {@link Backend#close}. Does not close the backend.
+     * waits for the open ones, but gives up if none of them closes for ten seconds. Does not close
+     * the backend.
      */
     @Override
     public void close() {

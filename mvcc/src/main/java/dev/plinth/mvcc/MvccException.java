@@ -26,12 +26,13 @@ public abstract sealed class MvccException extends RuntimeException
     }
 
     protected MvccException(String message) {
-        super(message, null, false, false);
+        super(message, null, false, false); // no cause, no suppressed exceptions, no stack trace
     }
 
     /**
-     * The method {@code reason()} of release 0.1.0. Java cannot overload by return type, so the
-     * build renames this method to {@code reason}; see {@code OldMethods}.
+     * The method {@code reason()} of release 0.1.0. Java cannot overload by return type, and the
+     * subclass has a {@code reason()} that returns the new enum. So the build step {@code
+     * OldMethods} renames this method to {@code reason} in the class file.
      */
     Reason old$reason() {
         return Reason.valueOf(((dev.plinth.mvcc.error.MvccException) this).reason().name());

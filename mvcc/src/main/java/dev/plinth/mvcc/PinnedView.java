@@ -61,7 +61,7 @@ final class PinnedView implements ReadView {
         try {
             return reader.range(query, root, revision, compactRevision);
         } catch (IllegalStateException e) {
-            throw explained(e);
+            throw notOpenIfStoreClosed(e);
         }
     }
 
@@ -71,10 +71,11 @@ final class PinnedView implements ReadView {
         try {
             return reader.rangeWithin(query, copiedBytesMax, root, revision, compactRevision);
         } catch (IllegalStateException e) {
-            throw explained(e);
+            throw notOpenIfStoreClosed(e);
         }
     }
 
+    /** Reads one part of a list that is sent in several responses. */
     @Override
     public RangeResult piece(RangeQuery query) {
         return pieceWithin(query, Long.MAX_VALUE);
@@ -86,7 +87,7 @@ final class PinnedView implements ReadView {
         try {
             return reader.piece(query, copiedBytesMax, root, revision, compactRevision);
         } catch (IllegalStateException e) {
-            throw explained(e);
+            throw notOpenIfStoreClosed(e);
         }
     }
 
@@ -96,13 +97,16 @@ final class PinnedView implements ReadView {
         return reader.liveKeys(root, revision);
     }
 
-    /** Whether the put {@code (main, sub)} is a key's value at a revision. */
+    /**
+     * Whether the value of {@code key} at revision {@code at} comes from the put with revision
+     * {@code main} and sub-revision {@code sub}.
+     */
     boolean isValueAt(byte[] key, long at, long main, int sub) {
         requireOpen();
         try {
             return reader.isValueAt(root, key, at, main, sub);
         } catch (IllegalStateException e) {
-            throw explained(e);
+            throw notOpenIfStoreClosed(e);
         }
     }
 
@@ -110,7 +114,7 @@ final class PinnedView implements ReadView {
      * Turns an access to freed memory into "database not open" if the store is closed. A closing
      * store waits only a limited time for its views, and then frees the index.
      */
-    private RuntimeException explained(IllegalStateException fault) {
+    private RuntimeException notOpenIfStoreClosed(IllegalStateException fault) {
         return store.isClosed() ? new DatabaseException.NotOpen() : fault;
     }
 

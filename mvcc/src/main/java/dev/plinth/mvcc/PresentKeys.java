@@ -8,16 +8,27 @@ import dev.plinth.pagestore.UsedPages;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives prefix quotas the keys that exist at a view's newest revision, with their sizes and values.
- * Reuses internal objects: one thread.
+ * Reads the keys that exist at one revision, with their sizes and values, for the quotas on key
+ * prefixes. It reuses internal objects, so only one thread may use it.
  */
 final class PresentKeys implements LiveKeys {
     private final IndexReader index;
     private final ValueLocator values;
+
+    /** The root node of the version of the index to read. */
     private final int root;
+
     private final long revision;
+
+    /** Receives the result of each lookup in the index. */
     private final KeyState state = new KeyState();
+
     private final KeyValueView pair = new KeyValueView();
+
+    /**
+     * The database pages that a lookup has read. After the read, {@code recheck} throws if one is
+     * damaged.
+     */
     private final UsedPages used = new UsedPages();
 
     PresentKeys(IndexReader index, ValueLocator values, int root, long revision) {
@@ -62,6 +73,7 @@ final class PresentKeys implements LiveKeys {
         return size;
     }
 
+    /** Finds and parses the stored pair of a key. The result is valid until the next call. */
     private KeyValueView locate(KeyState found) {
         values.locate(found.mod, found.sub, used);
         return pair.wrap(values.memory, values.offset, values.length);

@@ -3,7 +3,7 @@ package dev.plinth.mvcc;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What to read, with the semantics of etcd's RangeRequest.
+ * Describes a read of a key or an interval of keys, with the semantics of etcd's RangeRequest.
  *
  * @param key first key of the interval
  * @param end {@code null}: only {@code key}; empty: all keys from {@code key} on (etcd's clients
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param revision the revision to read at; 0 or negative for the current one
  * @param order sort order of the result
  * @param target the field to sort by
- * @param keys whether to omit values (and other fields)
+ * @param keys whether and how to omit the values
  * @param countOnly return only the number of keys; ignores limit, order and filters
  * @param filter limits on the revisions of the entries
  */
@@ -28,8 +28,11 @@ public record RangeQuery(
         boolean countOnly,
         RevisionFilter filter) {
 
-    /** A sorted query drops the entries beyond its limit once it has at least this many. */
-    private static final int SURPLUS_MIN = 256;
+    /**
+     * A query that must sort collects at least this many entries beyond its limit before it sorts
+     * and drops the surplus.
+     */
+    private static final int SURPLUS_ENTRIES_MIN = 256;
 
     /** The sort order. The ordinals are the numbers in etcd's protocol. */
     public enum SortOrder {
@@ -73,7 +76,7 @@ public record RangeQuery(
         }
     }
 
-    /** All keys in [key, end) at a revision, in key order. */
+    /** Creates a query for up to {@code limit} keys in [key, end) at a revision, in key order. */
     public static RangeQuery of(byte[] key, byte @Nullable [] end, long limit, long revision) {
         return new RangeQuery(
                 key,
@@ -83,32 +86,32 @@ public record RangeQuery(
                 SortOrder.NONE,
                 SortTarget.KEY,
                 KeysOnly.NO,
-                false,
+                /* countOnly= */ false,
                 RevisionFilter.NONE);
     }
 
-    /** A single key at the current revision. */
+    /** Creates a query for a single key at the current revision. */
     public static RangeQuery ofKey(byte[] key) {
-        return of(key, null, 0, 0);
+        return of(key, /* end= */ null, /* limit= */ 0, /* revision= */ 0);
     }
 
-    /** The number of keys in [key, end) at a revision. */
+    /** Creates a query for the number of keys in [key, end) at a revision. */
     public static RangeQuery count(byte[] key, byte @Nullable [] end, long revision) {
         return new RangeQuery(
                 key,
                 end,
-                0,
+                /* limit= */ 0,
                 revision,
                 SortOrder.NONE,
                 SortTarget.KEY,
                 KeysOnly.NO,
-                true,
+                /* countOnly= */ true,
                 RevisionFilter.NONE);
     }
 
     /**
-     * The most entries that the query holds at a time, however many keys its interval has; {@link
-     * Long#MAX_VALUE} if it may hold all of them.
+     * The most entries that the query holds in memory at a time, however many keys its interval
+     * has; {@link Long#MAX_VALUE} if it may hold all of them.
      */
     public long heldKeysMax() {
         if (countOnly || end == null) {
@@ -116,15 +119,23 @@ public record RangeQuery(
         } else if (wanted() == 0) {
             return Long.MAX_VALUE;
         }
-        return stopsEarly() ? wanted() : (long) wanted() + Math.max(wanted(), SURPLUS_MIN);
+        // A query that cannot stop early also holds a surplus, which it drops after each sort.
+        return stopsEarly() ? wanted() : (long) wanted() + Math.max(wanted(), SURPLUS_ENTRIES_MIN);
     }
 
-    /** One more than the limit, to know whether there are more; 0 if there is no limit. */
+    /**
+     * How many entries to collect: one more than the limit, which shows whether the limit cuts any
+     * off. 0 if there is no limit.
+     */
     int wanted() {
         return limit > 0 && limit < Integer.MAX_VALUE ? (int) limit + 1 : 0;
     }
 
-    /** Whether the scan can stop once it has {@link #wanted} keys that pass the filter. */
+    /**
+     * Whether the scan can stop once it has {@link #wanted} keys that pass the filter. As in etcd,
+     * that includes an unfiltered query with a sort target but no order, whose limit applies before
+     * the sort.
+     */
     boolean stopsEarly() {
         return isDefaultOrder() && (target == SortTarget.KEY || filter.isNone());
     }

@@ -30,12 +30,12 @@ final class RangeReader {
     /**
      * Runs a query.
      *
-     * @param root the index as of {@code current}, the newest revision
+     * @param root the root node of the index as of {@code current}, the newest revision
      * @param compacted the compaction revision
      * @throws MvccException compacted or future revision
      */
     RangeResult range(RangeQuery query, int root, long current, long compacted) {
-        return read(query, Long.MAX_VALUE, root, current, compacted, true);
+        return read(query, Long.MAX_VALUE, root, current, compacted, /* countsAllKeys= */ true);
     }
 
     /**
@@ -44,21 +44,28 @@ final class RangeReader {
      */
     @Nullable RangeResult rangeWithin(
             RangeQuery query, long copiedBytesMax, int root, long current, long compacted) {
-        RangeResult result = read(query, copiedBytesMax, root, current, compacted, true);
+        RangeResult result =
+                read(query, copiedBytesMax, root, current, compacted, /* countsAllKeys= */ true);
         return result.isCutShort() ? null : result;
     }
 
-    /** Reads a part of a longer list. The count is just the number of entries returned. */
+    /**
+     * Reads a part of a longer list. Unlike {@link #range}, it does not count the keys after the
+     * point where the scan stops.
+     */
     RangeResult piece(
             RangeQuery query, long copiedBytesMax, int root, long current, long compacted) {
-        return read(query, copiedBytesMax, root, current, compacted, false);
+        return read(query, copiedBytesMax, root, current, compacted, /* countsAllKeys= */ false);
     }
 
     LiveKeys liveKeys(int root, long current) {
         return new PresentKeys(index, values, root, current);
     }
 
-    /** Whether the put {@code (main, sub)} is a key's value at a revision. */
+    /**
+     * Whether the value of {@code key} at revision {@code at} comes from the put with revision
+     * {@code main} and sub-revision {@code sub}.
+     */
     boolean isValueAt(int root, byte[] key, long at, long main, int sub) {
         KeyState found = new KeyState();
         return index.find(root, key, at, found) && found.mod == main && found.sub == sub;
@@ -70,7 +77,7 @@ final class RangeReader {
             int root,
             long current,
             long compacted,
-            boolean isCounted) {
+            boolean countsAllKeys) {
         if (query.revision() > current) {
             throw MvccException.Reason.FUTURE_REVISION.exception();
         }
@@ -80,24 +87,24 @@ final class RangeReader {
         }
         RangeResult result = new RangeResult(current);
         if (query.countOnly()) {
-            result.count(count(query, root, at, current));
+            result.setCount(count(query, root, at, current));
             return result;
         }
         Collector found = new Collector(query, copiedBytesMax, result);
         index.scan(root, query.key(), query.end(), at, found);
         if (result.isCutShort()) {
-            result.count(result.size());
-        } else if (found.isComplete) {
-            result.count(found.seen);
+            result.setCount(result.size());
+        } else if (found.seesAllKeys) {
+            result.setCount(found.seen);
         } else {
-            result.count(isCounted ? count(query, root, at, current) : result.size());
+            result.setCount(countsAllKeys ? count(query, root, at, current) : result.size());
         }
         if (query.target() != SortTarget.KEY) {
             result.sort(query.target(), query.order() == SortOrder.DESCEND);
         } else if (query.order() == SortOrder.DESCEND) {
             result.reverse();
         }
-        result.cut(query.limit());
+        result.truncate(query.limit());
         if (found.source == Source.PAIR_LATER) {
             result.locate(values);
         }
@@ -115,9 +122,14 @@ final class RangeReader {
 
     /** Where the bytes of an entry come from. */
     private enum Source {
+        /** A pair without a value, which is built from the index alone. */
         INDEX,
+        /** The stored pair, which is looked up during the scan. */
         PAIR_NOW,
-        /** The stored pair, once it is known that the limit does not cut the entry off. */
+        /**
+         * The stored pair, which is looked up once it is known that the limit does not cut the
+         * entry off.
+         */
         PAIR_LATER;
 
         static Source of(RangeQuery query) {
@@ -129,18 +141,28 @@ final class RangeReader {
         }
     }
 
-    /** Adds the keys of a scan to a result, as far as they can be part of it. */
+    /** Adds the keys of a scan to a result, except those that the filter or the limit excludes. */
     private final class Collector implements IndexReader.Visitor {
         private final RangeQuery query;
         private final RangeResult result;
         private final Source source;
+
+        /** One more than the limit; 0 if there is no limit. */
         private final int wanted;
+
         private final boolean stopsEarly;
+
+        /** When the result has this many entries, those beyond the limit are dropped. */
         private final long heldMax;
+
         private final long copiedBytesMax;
         private long copiedBytes;
+
+        /** Number of keys visited, including those that the filter rejects. */
         private long seen;
-        private boolean isComplete = true;
+
+        /** Becomes false when the limit ends the scan early. */
+        private boolean seesAllKeys = true;
 
         Collector(RangeQuery query, long copiedBytesMax, RangeResult result) {
             this.query = query;
@@ -152,6 +174,7 @@ final class RangeReader {
             this.heldMax = query.heldKeysMax();
         }
 
+        /** Handles the next key of the scan. Returns whether to continue. */
         @Override
         public boolean visit(IndexReader reader, KeyState state) {
             seen++;
@@ -159,16 +182,16 @@ final class RangeReader {
                 return true;
             }
             if (copiedBytes > copiedBytesMax) {
-                result.cutShort();
+                result.markCutShort(); // the copies would take too much memory
                 return false;
             }
             add(reader, state);
             if (wanted > 0 && stopsEarly) {
-                isComplete = result.size() < wanted;
+                seesAllKeys = result.size() < wanted;
             } else if (wanted > 0 && result.size() > wanted && result.size() >= heldMax) {
                 dropSurplus();
             }
-            return isComplete;
+            return seesAllKeys;
         }
 
         private void add(IndexReader reader, KeyState state) {
@@ -194,10 +217,11 @@ final class RangeReader {
          */
         private void dropSurplus() {
             if (query.target() == SortTarget.KEY) {
+                // The order is descending, because an ascending scan would have stopped early.
                 result.keepLast(wanted);
             } else {
                 result.sort(query.target(), query.order() == SortOrder.DESCEND);
-                result.cut(wanted);
+                result.truncate(wanted);
             }
             copiedBytes = 0;
             for (int i = 0; source == Source.INDEX && i < result.size(); i++) {

@@ -14,9 +14,9 @@ import java.util.Comparator;
  * objects.
  *
  * <p>{@link #encoded} points into the database file's mapping or the write buffer. It is valid
- * until the view is closed. A server can copy it directly into its response. The copies from {@link
- * #key} and {@link #value} remain valid. Call {@link #recheck} before you pass on or act on any of
- * these.
+ * until the {@link ReadView} that ran the query is closed. A server can copy it directly into its
+ * response. The copies from {@link #key} and {@link #value} remain valid. Before you pass on or act
+ * on any of these bytes, call {@link #recheck}, which throws if they came from a damaged page.
  *
  * <p>Not thread-safe; owned by the caller. Needs 40 bytes per entry, in arrays that grow by half.
  */
@@ -26,6 +26,8 @@ public final class RangeResult {
     private final KeyValueView parser = new KeyValueView();
     private final UsedPages usedPages = new UsedPages();
     private final long revision;
+
+    // For each entry: where its encoded pair is, and its create revision, mod revision and version.
     private MemorySegment[] memories = new MemorySegment[INITIAL_ENTRIES];
     private long[] offsets = new long[INITIAL_ENTRIES];
     private int[] lengths = new int[INITIAL_ENTRIES];
@@ -55,7 +57,7 @@ public final class RangeResult {
         return count;
     }
 
-    /** Whether the limit cut off entries. */
+    /** Whether more entries follow, which a limit has cut off. */
     public boolean more() {
         return more;
     }
@@ -138,7 +140,7 @@ public final class RangeResult {
         return usedPages;
     }
 
-    void count(long value) {
+    void setCount(long value) {
         count = value;
     }
 
@@ -179,8 +181,8 @@ public final class RangeResult {
         }
     }
 
-    /** Keeps at most {@code limit} entries. */
-    void cut(long limit) {
+    /** Keeps the first {@code limit} entries, or all if that is 0 or negative. */
+    void truncate(long limit) {
         if (limit > 0 && size > limit) {
             size = (int) limit;
             more = true;
@@ -188,7 +190,7 @@ public final class RangeResult {
     }
 
     /** Notes that entries are missing, because their copies would take too much memory. */
-    void cutShort() {
+    void markCutShort() {
         isCutShort = true;
         more = true;
     }
@@ -210,7 +212,9 @@ public final class RangeResult {
         }
     }
 
-    /** A stable sort. The entries are in key order already, so the target must be another one. */
+    /**
+     * Sorts the entries stably. The target must not be the key, because they arrive in key order.
+     */
     void sort(RangeQuery.SortTarget target, boolean descending) {
         Integer[] order = new Integer[size];
         Arrays.setAll(order, i -> i);
@@ -252,7 +256,10 @@ public final class RangeResult {
         };
     }
 
-    /** Moves entry {@code order[i]} to place {@code i}, one cycle at a time. Uses up the array. */
+    /**
+     * Moves entry {@code order[i]} to place {@code i}, following each cycle of the permutation.
+     * Overwrites {@code order} with -1 for each finished place.
+     */
     private void reorder(Integer[] order) {
         Integer done = -1;
         for (int start = 0; start < size; start++) {
@@ -297,7 +304,7 @@ public final class RangeResult {
         for (int i = 0; i < size; i++) {
             if (copiedBytes > copiedBytesMax) {
                 size = i;
-                cutShort();
+                markCutShort();
                 break;
             }
             KeyValueView pair = parse(i);
@@ -308,7 +315,7 @@ public final class RangeResult {
                             [KeyValueEncoder.size(
                                     key, creates[i], mods[i], versions[i], new byte[0], lease)];
             KeyValueEncoder.write(
-                    bytes, 0, key, creates[i], mods[i], versions[i], new byte[0], lease);
+                    bytes, /* at= */ 0, key, creates[i], mods[i], versions[i], new byte[0], lease);
             memories[i] = MemorySegment.ofArray(bytes);
             offsets[i] = 0;
             lengths[i] = bytes.length;

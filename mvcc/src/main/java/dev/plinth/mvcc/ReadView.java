@@ -5,12 +5,13 @@ import dev.plinth.mvcc.quota.LiveKeys;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The store's state at the time of {@link KeyValueStore#read}: a pinned version of the index, write
- * buffer and database file. One thread at a time may use it; another one may close it.
+ * Reads the store's state as of the call of {@link KeyValueStore#read}. The view <em>pins</em> that
+ * version of the key index, write buffer and database file, so that later writes do not change it.
+ * One thread at a time may use it; another one may close it.
  *
- * <p>While a view is open, nothing that it can see is reused, so keep it short. To read a long
- * list, read a chunk, close the view, and open the next one at the first chunk's revision. That may
- * then fail because the revision was compacted.
+ * <p>While a view is open, no memory or page that it can see is reused, so close it soon. To read a
+ * long list, read a chunk, close the view, and open the next one at the first chunk's revision. The
+ * next read may then fail because that revision was compacted meanwhile.
  */
 public sealed interface ReadView extends AutoCloseable permits PinnedView, WriteView {
 
@@ -37,11 +38,12 @@ public sealed interface ReadView extends AutoCloseable permits PinnedView, Write
     RangeResult piece(RangeQuery query);
 
     /**
-     * Like {@link #range}, but limits the heap for a keys-only query. Its pairs are copies on the
-     * heap, while complete pairs stay where they are stored.
+     * Reads a range like {@link #range}, but limits the heap that a keys-only query takes. Only
+     * such a query copies its pairs to the heap; complete pairs stay where they are stored.
      *
-     * @param copiedBytesMax the encoded size of these copies, which the last one may exceed
-     * @return null if the query has to hold more of them at a time
+     * @param copiedBytesMax the limit for the total encoded size of these copies. The last copy may
+     *     cross it
+     * @return null if the query would have to hold more copies at a time
      */
     @Nullable RangeResult rangeWithin(RangeQuery query, long copiedBytesMax);
 

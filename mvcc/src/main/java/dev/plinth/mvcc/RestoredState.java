@@ -22,8 +22,11 @@ import java.util.TreeMap;
 
 /**
  * The state of a {@link KeyValueStore} as read from its database, at a start or after a leader's
- * snapshot. A single pass over the key bucket builds the index, or brings the saved one up to date.
+ * snapshot. A single pass over the key bucket builds the key index. If an earlier run has saved the
+ * index in a file, the pass only <em>replays</em> the revisions since that save.
  *
+ * @param published the state that readers will see
+ * @param saved manages the file with the saved index, and writes later saves
  * @param compactRevision revision of the last accepted compaction; -1 if there was none. History
  *     below it may be incomplete, whether or not the compaction finished
  * @param finishedCompactRevision revision of the last finished compaction; -1 if there was none
@@ -33,25 +36,36 @@ record RestoredState(
         SavedIndex saved,
         long compactRevision,
         long finishedCompactRevision) {
-    /** How often a replay lets the index reuse the nodes that it has replaced. */
+    /**
+     * A replay publishes the index each time it has added this many records, so that replaced nodes
+     * can be reused.
+     */
     private static final int REVISIONS_PER_PUBLICATION = 1000;
 
+    /** Receives the records of the key bucket, in order of revision. */
     private interface Revisions {
         void add(KeyValueView pair, long main, int sub, boolean tombstone);
     }
 
+    /**
+     * Reads the state from the backend, and attaches the keys to their leases in {@code lessor}.
+     */
     static RestoredState from(Backend backend, Lessor lessor, StoreOptions options) {
-        long finished = compactionMark(backend, MetaKeys.finishedCompactRevision());
+        long finished = readCompactRevision(backend, MetaKeys.finishedCompactRevision());
         long accepted =
-                Math.max(finished, compactionMark(backend, MetaKeys.scheduledCompactRevision()));
+                Math.max(
+                        finished,
+                        readCompactRevision(backend, MetaKeys.scheduledCompactRevision()));
+        // Loading, replaying and building fill this with the lease ID of each live key that has
+        // one.
         Map<byte[], Long> leases = new TreeMap<>(Arrays::compareUnsigned);
         SavedIndex saved = new SavedIndex(backend);
-        KeyIndex loaded = saved.load(leases);
-        KeyIndex index = loaded != null ? loaded : new KeyIndex(backend.epochs());
+        KeyIndex loadedIndex = saved.load(leases);
+        KeyIndex index = loadedIndex != null ? loadedIndex : new KeyIndex(backend.epochs());
         long last;
         try {
             last =
-                    loaded != null
+                    loadedIndex != null
                             ? replay(backend, index, saved.revision(), leases)
                             : build(backend, index, options, leases);
         } catch (RuntimeException e) {
@@ -62,7 +76,7 @@ record RestoredState(
         leases.forEach((key, lease) -> lessor.attachRestored(lease, key));
         // If the newest revisions were tombstones, a compaction may have deleted them before a
         // crash. The compaction's revision then makes sure that the store's revision does not go
-        // backwards.
+        // backwards. An empty store has revision 1.
         long current = Math.max(Math.max(1, last), accepted);
         return new RestoredState(
                 new PublishedState(backend, index, publish(backend, index), current),
@@ -71,8 +85,13 @@ record RestoredState(
                 finished);
     }
 
+    /**
+     * Freezes the current version of the index, and returns its root node. Later changes copy nodes
+     * instead of changing them.
+     */
     private static int publish(Backend backend, KeyIndex index) {
         int root = index.publish();
+        // Begin a new epoch of readers, so that the index can reuse the nodes that it has replaced.
         index.published(backend.epochs().advance());
         return root;
     }
@@ -95,22 +114,23 @@ record RestoredState(
                                     tombstone,
                                     pair.create(),
                                     pair.version());
-            long last = readRevisions(backend, read, 0, collector, leases);
+            long last = readRevisions(backend, read, /* after= */ 0, collector, leases);
             loader.finish();
             return last;
         }
     }
 
     /**
-     * Adds the entries after {@code savedRevision} to a loaded index. Returns the last revision.
+     * Adds the entries after {@code savedRevision} to an index that was loaded from its file.
+     * Returns the last revision.
      */
     private static long replay(
             Backend backend, KeyIndex index, long savedRevision, Map<byte[], Long> leases) {
         long[] count = {0};
         Revisions replayer =
                 (pair, main, sub, tombstone) -> {
-                    // Also before the first one, so that the next save can tell changed nodes from
-                    // loaded ones.
+                    // Publish before the first record too, so that the next save can tell changed
+                    // nodes from loaded ones.
                     if (count[0]++ % REVISIONS_PER_PUBLICATION == 0) {
                         publish(backend, index);
                     }
@@ -121,13 +141,18 @@ record RestoredState(
         }
     }
 
-    private static long compactionMark(Backend backend, byte[] name) {
+    /**
+     * Reads the revision that bucket {@code meta} stores under {@code name}; -1 if there is none.
+     */
+    private static long readCompactRevision(Backend backend, byte[] name) {
         byte[] value = backend.get(SchemaBucket.META, name);
         return value == null ? -1 : RevisionKey.mainOf(value);
     }
 
     /**
-     * Reads the entries after a revision, or all for 0. Returns the revision that it has reached.
+     * Passes the entries after revision {@code after} to {@code receiver}, or all entries if that
+     * is 0. Updates {@code leases}, which maps each live key with a lease to its lease ID. Returns
+     * the last revision read, or {@code after} if there was none.
      */
     private static long readRevisions(
             Backend backend,
@@ -144,7 +169,11 @@ record RestoredState(
         KeyValueView pair = new KeyValueView();
         long last = after;
         boolean more =
-                after == 0 ? cursor.first() : cursor.seek(RevisionKey.encode(after + 1, 0, false));
+                after == 0
+                        ? cursor.first()
+                        : cursor.seek(
+                                RevisionKey.encode(
+                                        after + 1, /* sub= */ 0, /* tombstone= */ false));
         for (; more; more = cursor.next()) {
             cursor.key(key);
             cursor.value(value);
@@ -165,9 +194,11 @@ record RestoredState(
                                 sub));
             }
             receiver.add(pair, last, sub, tombstone);
-            backend.indexSupport().count(1, value.length());
+            // Add to the work that the next start would repeat, which decides when the index is
+            // saved.
+            backend.indexSupport().count(/* revisions= */ 1, value.length());
             if (tombstone || pair.lease() == 0) {
-                if (!leases.isEmpty()) {
+                if (!leases.isEmpty()) { // avoids copying the key
                     leases.remove(pair.key());
                 }
             } else {

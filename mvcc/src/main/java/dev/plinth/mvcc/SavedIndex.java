@@ -16,8 +16,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Saves the key index and the leases' keys in the {@link SideFile} {@code db.index.N}, and loads
- * them again, so that a start only reads the revisions since the last save. One thread at a time.
+ * Saves the key index and each key's lease in a file beside the database, and loads them again, so
+ * that a start only reads the revisions since the last save. That {@link SideFile} is {@code
+ * db.index.0} or {@code db.index.1}. One thread at a time may use this class.
  *
  * <p>A save goes through the keys in steps, and appends the <em>pieces</em> that have changed. A
  * piece is a range of keys with their revisions. The save ends with the list of all pieces, and
@@ -28,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>A start replays all revisions since the save began, and skips those that a piece has.
  *   <li>The database gets the save's mark after all revisions that any piece has.
- *   <li>A compaction changes the index only between two saves, and deletes revisions only after the
- *       second. So a start finds all that it must replay.
+ *   <li>A compaction changes the index only between two saves, and deletes revisions from the
+ *       database only after the second of them. So a start finds all revisions that it must replay.
  * </ul>
  */
 final class SavedIndex implements AutoCloseable {
@@ -37,8 +38,8 @@ final class SavedIndex implements AutoCloseable {
     private static final byte[] LOWEST = {};
 
     /**
-     * Sizes here follow from {@link IndexSupport#unitBytes}. With its usual 64 MiB, a piece has 128
-     * KiB.
+     * Sizes here are given in <em>units</em> of {@link IndexSupport#unitBytes}, the bytes between
+     * two checkpoints. With the usual unit of 64 MiB, a piece has 128 KiB.
      */
     private static final int PIECES_PER_UNIT = 512;
 
@@ -52,12 +53,19 @@ final class SavedIndex implements AutoCloseable {
     private final IndexSupport support;
     private final SideFile file;
     private final int pieceBytes;
+
+    /** The pieces of the last complete save. */
     private SavedPieces saved = SavedPieces.NONE;
 
-    /** {@link IndexSupport#replayCost} when the last save began. */
+    /**
+     * The value of {@link IndexSupport#replayCost} when the last save began. That counter grows
+     * with each revision, by the work of replaying it, in bytes.
+     */
     private long savedCost;
 
+    /** Whether a save is due, however little there is to replay. */
     private boolean isOutdated;
+
     private @Nullable Save running;
 
     SavedIndex(Backend backend) {
@@ -68,7 +76,8 @@ final class SavedIndex implements AutoCloseable {
     }
 
     /**
-     * Reads the saved index and its leases. Returns null if the database has none that is intact.
+     * Reads the saved index, and puts the lease ID of each key that has one into {@code leases}.
+     * Returns null if the database has no intact saved index.
      */
     @Nullable KeyIndex load(Map<byte[], Long> leases) {
         if (!support.isAvailable()) {
@@ -80,9 +89,10 @@ final class SavedIndex implements AutoCloseable {
                 file.removeUnused();
                 return null;
             }
-            long[] positions = file.open(support.mark(), true);
+            long[] positions = file.open(support.mark(), /* isWritable= */ true);
             index = new KeyIndex(backend.epochs());
             PieceLoader loader = index.newPieceLoader();
+            // The last record of the file is the list of pieces.
             SavedPieces found =
                     SavedPieces.decode(file.read(positions[positions.length - 1]), loader.stamp());
             for (SavedPieces.Piece piece : found.pieces()) {
@@ -107,7 +117,7 @@ final class SavedIndex implements AutoCloseable {
         }
     }
 
-    /** The last revision that all of the saved index has. */
+    /** The revision up to which every piece is complete. A start replays the later ones. */
     long revision() {
         return saved.revision();
     }
@@ -117,7 +127,10 @@ final class SavedIndex implements AutoCloseable {
         isOutdated = support.isAvailable();
     }
 
-    /** Call this when a compaction has gone through the index. */
+    /**
+     * Makes a save due if a saved index exists. Call this when a compaction has gone through the
+     * index.
+     */
     void compacted() {
         isOutdated = support.mark() != SideFile.NO_MARK;
     }
@@ -128,13 +141,18 @@ final class SavedIndex implements AutoCloseable {
     boolean hasWork() {
         long unit = support.unitBytes();
         long savedBytes = saved.bytes();
+        // Twice the saved size, kept between one and UNITS_MAX units, but never below the saved
+        // size.
         long dueCost = Math.max(savedBytes, Math.clamp(2 * savedBytes, unit, UNITS_MAX * unit));
         return running != null
                 || isOutdated
                 || (support.isAvailable() && support.replayCost() - savedCost >= dueCost);
     }
 
-    /** Whether a last save would make the next start noticeably shorter. */
+    /**
+     * Whether a last save would make the next start noticeably shorter. The thresholds are a
+     * fraction of those in {@link #hasWork}.
+     */
     boolean isWorthSavingAtStop() {
         return hasWork()
                 || (support.isAvailable()
@@ -148,6 +166,7 @@ final class SavedIndex implements AutoCloseable {
      * @throws UncheckedIOException if the disk has failed; the member must stop
      */
     boolean step(KeyValueStore store) {
+        // The outer try also catches a failure of giveUp.
         try {
             try {
                 if (running == null) {
@@ -168,6 +187,7 @@ final class SavedIndex implements AutoCloseable {
         return running == null;
     }
 
+    /** Ends the save, deletes the files, and records in the database that it has no saved index. */
     private void giveUp(IOException cause) throws IOException {
         LOG.log(
                 System.Logger.Level.WARNING,
@@ -186,6 +206,7 @@ final class SavedIndex implements AutoCloseable {
         }
     }
 
+    /** Appends a record to the file and returns its position. Skips an empty one, and returns 0. */
     private long append(byte[] record, int length) throws IOException {
         if (length > SideFile.RECORD_BYTES_MAX) {
             throw new TooLongException();
@@ -193,20 +214,27 @@ final class SavedIndex implements AutoCloseable {
         return length == 0 ? 0 : file.append(record, length);
     }
 
-    /** One pass through all keys. */
+    /** One save: a pass through all keys, with one piece per step. */
     private final class Save {
         private final long revision;
+
+        /**
+         * The pieces of the last save, which stay if unchanged; empty if this save starts a new
+         * file.
+         */
         private final List<SavedPieces.Piece> old;
+
         private final List<SavedPieces.Piece> done = new ArrayList<>();
 
         /** Where to continue; null at the end. */
         private byte @Nullable [] next = LOWEST;
 
-        /** The old piece that contains {@link #next}. */
+        /** Position in {@link #old} of the piece that contains {@link #next}. */
         private int at;
 
         Save(long revision) throws IOException {
             this.revision = revision;
+            // Start a new file once outdated pieces take about half of the present one.
             boolean isAppending =
                     saved.hasAllRanges()
                             && file.sizeBytes() < 2 * saved.bytes() + support.unitBytes() / 8;
@@ -223,7 +251,8 @@ final class SavedIndex implements AutoCloseable {
                 return;
             }
             PieceWriter writer;
-            long stamp;
+            long stamp; // the version of the index, with which the next save finds changed pieces
+            // Keep the nodes of the index from being reused while we read them.
             int ticket = backend.epochs().pin();
             try {
                 PublishedState pinned = store.published();
@@ -250,6 +279,8 @@ final class SavedIndex implements AutoCloseable {
                 backend.epochs().unpin(ticket);
             }
             long position = append(writer.array(), writer.length());
+            // A lowest key that is too long is not recorded. The next save then writes all pieces
+            // anew.
             done.add(
                     new SavedPieces.Piece(
                             low.length > SavedPieces.KEY_BYTES_MAX ? LOWEST : low,
@@ -270,6 +301,7 @@ final class SavedIndex implements AutoCloseable {
                             old.get(i).low(), lowOf(i + 1), old.get(i).stamp(), old.get(i).keys());
         }
 
+        /** The lowest key of old piece {@code i}; null, for no bound, after the last piece. */
         private byte @Nullable [] lowOf(int i) {
             return i < old.size() ? old.get(i).low() : null;
         }
@@ -278,10 +310,10 @@ final class SavedIndex implements AutoCloseable {
             saved = new SavedPieces(revision, done);
             byte[] list = saved.encode();
             append(list, list.length);
-            support.setMark(file.seal());
+            support.setMark(file.seal()); // seal syncs the file and returns its mark
             if (old.isEmpty()) {
-                // The other file can only be deleted after a checkpoint, because the durable state
-                // refers to it until then.
+                // This save has started a new file. The previous file can only be deleted after a
+                // checkpoint, because the durable database refers to it until then.
                 backend.forceCommit();
                 file.removeUnused();
             }

@@ -8,18 +8,23 @@ import java.util.Objects;
 
 /**
  * The list of the pieces that make up a {@link SavedIndex}. Each piece is a range of keys with
- * their revisions. The list is the last record of each save.
+ * their revisions. The list is the last record that each save appends to the index file, in this
+ * little-endian format:
  *
  * <pre>
  *   u64 revision, then for each piece: u64 position, u32 bytes, u32 keys, u32 length of its lowest key, that key
  * </pre>
  *
  * @param revision each piece has all changes up to this one, and may have later ones
+ * @param pieces the pieces in the order of their keys
+ * @param bytes the total size of the pieces' records
  */
 record SavedPieces(long revision, List<Piece> pieces, long bytes) {
     static final SavedPieces NONE = new SavedPieces(0, List.of());
 
-    /** Lowest keys stay on the heap, so longer ones are left out. */
+    /**
+     * A piece's lowest key is only recorded up to this length, because the list stays on the heap.
+     */
     static final int KEY_BYTES_MAX = 512;
 
     private static final int FIXED_BYTES = Long.BYTES + 3 * Integer.BYTES;
@@ -28,9 +33,11 @@ record SavedPieces(long revision, List<Piece> pieces, long bytes) {
      * A range of keys, which ends where the next one begins.
      *
      * @param low its lowest key; empty for the first piece, and if it is too long
+     * @param position where its record begins in the file
      * @param bytes size of its record; 0 if it has no keys, and so no record
-     * @param stamp the index's publication number when the piece was written or loaded. Nodes that
-     *     have changed since have a higher one
+     * @param keys the number of its keys
+     * @param stamp the version number of the in-memory index when the piece was written or loaded.
+     *     Index nodes that have changed since have a higher one. It is not stored in the file
      */
     record Piece(byte[] low, long position, int bytes, int keys, long stamp) {}
 
@@ -38,7 +45,10 @@ record SavedPieces(long revision, List<Piece> pieces, long bytes) {
         this(revision, pieces, pieces.stream().mapToLong(Piece::bytes).sum());
     }
 
-    /** Whether the next save can tell which pieces have changed. */
+    /**
+     * Whether the range of every piece is known, so that the next save can tell which pieces have
+     * changed.
+     */
     boolean hasAllRanges() {
         return !pieces.isEmpty() && pieces.stream().skip(1).allMatch(piece -> piece.low.length > 0);
     }
@@ -56,6 +66,7 @@ record SavedPieces(long revision, List<Piece> pieces, long bytes) {
         return out.array();
     }
 
+    /** Decodes the result of {@link #encode}, and gives {@code stamp} to each piece. */
     static SavedPieces decode(byte[] record, long stamp) {
         ByteBuffer in = ByteBuffer.wrap(record).order(ByteOrder.LITTLE_ENDIAN);
         long revision = in.getLong();

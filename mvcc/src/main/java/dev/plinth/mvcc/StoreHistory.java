@@ -20,7 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads past changes for watchers that have fallen behind. It reads them in order of revision,
- * first from the page store, then from the write buffer.
+ * first from the page store (the database file), then from the write buffer, which has the
+ * revisions that are not flushed yet. A <em>main</em> revision numbers a transaction, and a
+ * <em>sub</em>-revision a change within it.
  */
 final class StoreHistory implements History {
     private final KeyValueStore store;
@@ -37,6 +39,11 @@ final class StoreHistory implements History {
                 readWithin(from, filter, eventsMax, bytesMax, scannedMax, Long.MAX_VALUE));
     }
 
+    /**
+     * Reads whole revisions, starting at {@code from}, until it has reached one of the limits. It
+     * stops before a revision whose events would take more than {@code revisionBytesMax} of heap,
+     * and returns null if that is the first one.
+     */
     @Override
     public @Nullable Slice readWithin(
             long from,
@@ -46,13 +53,15 @@ final class StoreHistory implements History {
             int scannedMax,
             long revisionBytesMax) {
         Backend backend = store.published().backend();
+        // The pin keeps the memory and pages that we read from being reused.
         int ticket = backend.epochs().pin();
         try {
             PublishedState seen = store.published();
             RevisionSegment[] segments = backend.revisions().segments();
             Generation generation = backend.generation();
             long compacted = store.compactRevision();
-            // If a snapshot has just replaced the backend, the caller will ask again.
+            // Return nothing if the start is compacted, or if a leader's snapshot has just replaced
+            // the backend. In the second case, the caller will ask again.
             if (from < compacted || !KeyValueStore.isSame(seen.backend(), backend)) {
                 return new Slice(List.of(), from - 1, compacted);
             }
@@ -65,7 +74,7 @@ final class StoreHistory implements History {
                             scannedMax,
                             revisionBytesMax);
             long upTo = collector.read(from, segments, generation);
-            collector.used.recheck();
+            collector.used.recheck(); // throws if a page that we have read is damaged
             if (collector.isTooLarge() && upTo < from) {
                 return null;
             }
@@ -75,6 +84,10 @@ final class StoreHistory implements History {
         }
     }
 
+    /**
+     * Adds up the heap that the events of one revision would take, without keeping them. Stops
+     * counting above {@code bytesMax}. Returns 0 for a compacted revision.
+     */
     @Override
     public long heapBytesOf(long revision, Filter wanted, long bytesMax) {
         Backend backend = store.published().backend();
@@ -87,7 +100,15 @@ final class StoreHistory implements History {
                     || !KeyValueStore.isSame(seen.backend(), backend)) {
                 return 0;
             }
-            Collector collector = new Collector(seen.revision(), wanted, 1, 1, 1, bytesMax);
+            // Limits of 1 stop the collector after the first revision.
+            Collector collector =
+                    new Collector(
+                            seen.revision(),
+                            wanted,
+                            /* eventsMax= */ 1,
+                            /* bytesMax= */ 1,
+                            /* scannedMax= */ 1,
+                            /* revisionBytesMax= */ bytesMax);
             collector.keepsEvents = false;
             var _ = collector.read(revision, segments, generation);
             collector.used.recheck();
@@ -97,11 +118,15 @@ final class StoreHistory implements History {
         }
     }
 
+    /** Turns the stored changes into watch events, for one read. */
     private static final class Collector {
         private final List<WatchEvent> events = new ArrayList<>();
         private final KeyValueView pair = new KeyValueView();
         private final UsedPages used = new UsedPages();
+
+        /** The store's revision, at which reading ends. */
         private final long current;
+
         private final Filter wanted;
         private final int eventsMax;
         private final long bytesMax;
@@ -110,9 +135,11 @@ final class StoreHistory implements History {
         private boolean keepsEvents = true;
         private long bytes;
         private int scanned;
+
+        /** The revision of the change that was read last. */
         private long lastMain = -1;
 
-        /** The heap for the events of {@link #lastMain}. */
+        /** How much heap the events of revision {@link #lastMain} take. */
         private long revisionBytes;
 
         Collector(
@@ -130,26 +157,34 @@ final class StoreHistory implements History {
             this.scannedMax = scannedMax;
         }
 
-        /** Returns the last revision that was read completely. */
+        /**
+         * Collects the events, starting at revision {@code from}. Returns the last revision that
+         * was read completely.
+         */
         long read(long from, RevisionSegment[] segments, Generation generation) {
-            boolean isAll = readStore(from, segments, generation) && readBuffer(from, segments);
+            boolean hasReadAll =
+                    readPageStore(from, segments, generation) && readBuffer(from, segments);
             if (isTooLarge()) {
                 events.removeIf(event -> event.modRevision() == lastMain);
                 return lastMain - 1;
             }
-            return isAll ? current : lastMain;
+            return hasReadAll ? current : lastMain;
         }
 
         boolean isTooLarge() {
             return revisionBytes > revisionBytesMax;
         }
 
-        /** Returns false if it stopped early, because we have read enough. */
-        private boolean readStore(long from, RevisionSegment[] segments, Generation generation) {
+        /**
+         * Reads the revisions that are only in {@code generation}, the page store's state after a
+         * flush. Returns false if a limit has stopped it.
+         */
+        private boolean readPageStore(
+                long from, RevisionSegment[] segments, Generation generation) {
             Cursor cursor = generation.bucket(SchemaBucket.KEY).cursor(used);
             ByteView key = new ByteView();
             ByteView value = new ByteView();
-            byte[] start = RevisionKey.encode(from, 0, false);
+            byte[] start = RevisionKey.encode(from, /* sub= */ 0, /* tombstone= */ false);
             for (boolean more = cursor.seek(start); more; more = cursor.next()) {
                 cursor.key(key);
                 RevisionKey.check(key.segment(), key.offset(), key.length());
@@ -160,7 +195,7 @@ final class StoreHistory implements History {
                 if (main > current || buffered) {
                     return true;
                 }
-                if (isFull(main)) {
+                if (mustStopBefore(main)) {
                     return false;
                 }
                 cursor.value(value);
@@ -180,7 +215,7 @@ final class StoreHistory implements History {
                 int end = segment.entriesUpTo(current);
                 for (int entry = segment.entryFrom(from); entry < end; entry++) {
                     long main = segment.main(entry);
-                    if (isFull(main)) {
+                    if (mustStopBefore(main)) {
                         return false;
                     }
                     add(
@@ -195,10 +230,10 @@ final class StoreHistory implements History {
         }
 
         /**
-         * Whether to stop before a change of revision {@code main}: either the current revision is
-         * too large, or we have read enough and {@code main} starts a new one.
+         * Whether to stop before a change of revision {@code main}: either the revision being read
+         * is too large, or we have read enough and {@code main} starts a new one.
          */
-        private boolean isFull(long main) {
+        private boolean mustStopBefore(long main) {
             if (isTooLarge()) {
                 return true;
             }

@@ -9,11 +9,11 @@ import org.jspecify.annotations.Nullable;
  *
  * @param compactionBatchLimit number of entries that a compaction scans in a batch
  * @param compactionPauseNanos how long it pauses for each batch
- * @param restoreBytesMax how much native memory a start may use to sort keys. It also uses about
- *     half as much heap. A start is fastest if all revisions fit, with 33 bytes and the key for
- *     each
- * @param sharedRestoreBytes a permit for each byte that the stores of a process may use for that
- *     together, beyond 1 MiB each; null for no such limit
+ * @param restoreBytesMax how much native memory the store may use to sort keys when it builds its
+ *     index at a start. Sorting also uses about half as much heap. A start is fastest if all
+ *     revisions fit; each takes 33 bytes plus its key
+ * @param sharedRestoreBytes limits the sorting memory of all stores of a process together. A store
+ *     needs one permit for each byte beyond its first 1 MiB. Null for no such limit
  */
 public record StoreOptions(
         int compactionBatchLimit,
@@ -21,7 +21,7 @@ public record StoreOptions(
         int restoreBytesMax,
         @Nullable Semaphore sharedRestoreBytes) {
 
-    /** etcd's defaults, 1000 entries and 10 ms; and 16 MiB for a start. */
+    /** Compacts with etcd's defaults, 1000 entries and 10 ms, and sorts keys in up to 16 MiB. */
     public static final StoreOptions DEFAULT = new StoreOptions(1000, 10_000_000L, 16 << 20);
 
     public StoreOptions {
@@ -36,8 +36,12 @@ public record StoreOptions(
         }
     }
 
-    /** For a store that shares no memory with others. */
+    /** Creates the options for a store that shares no memory limit with others. */
     public StoreOptions(int compactionBatchLimit, long compactionPauseNanos, int restoreBytesMax) {
-        this(compactionBatchLimit, compactionPauseNanos, restoreBytesMax, null);
+        this(
+                compactionBatchLimit,
+                compactionPauseNanos,
+                restoreBytesMax,
+                /* sharedRestoreBytes= */ null);
     }
 }

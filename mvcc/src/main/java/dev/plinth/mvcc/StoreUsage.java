@@ -19,14 +19,18 @@ import java.util.Objects;
 /**
  * Measures how much space the live keys and the history of a running store take, per key prefix. It
  * scans the key bucket, and asks the index whether each entry is its key's value at the measured
- * revision. That revision is held, so writes and compactions go on meanwhile. One thread.
+ * revision. Writes go on meanwhile. A {@link HeldRevision} keeps compactions from deleting what the
+ * scan needs. One thread uses an instance.
  */
 final class StoreUsage {
+    /**
+     * A view keeps memory from being reused, so the scan opens a new one after this many entries.
+     */
     private static final int ENTRIES_PER_VIEW = 1000;
 
     private final HeldRevision held;
     private final Cursor cursor;
-    private final ByteView name = new ByteView();
+    private final ByteView revisionKey = new ByteView();
     private final ByteView value = new ByteView();
     private final KeyValueView pair = new KeyValueView();
 
@@ -36,17 +40,22 @@ final class StoreUsage {
     }
 
     /**
+     * Measures the store at its current revision.
+     *
+     * @param levels how to group keys into prefixes
+     * @param limit how many prefixes to name at most
      * @throws MvccException compacted, if a compaction could not wait for the scan any longer
      */
     static Usage of(KeyValueStore store, PrefixLevels levels, int limit) {
         while (true) {
             Backend backend = store.published().backend();
-            HeldRevision now;
+            HeldRevision newHold;
             try (ReadView view = store.read()) {
-                now = store.hold(view.revision());
+                newHold = store.hold(view.revision());
             }
-            try (HeldRevision held = now) {
-                // Otherwise, a compaction or a leader's snapshot has just come between.
+            try (HeldRevision held = newHold) {
+                // Try again if a compaction has just passed the revision, or a leader's snapshot
+                // has just replaced the backend.
                 if (held != null && KeyValueStore.isSame(backend, store.published().backend())) {
                     return of(backend, held, levels, limit);
                 }
@@ -68,25 +77,25 @@ final class StoreUsage {
         boolean more = cursor.first();
         while (more) {
             try (ReadView view = held.read()) {
-                more = some((PinnedView) view, tally);
+                more = addNextEntries((PinnedView) view, tally);
             }
-            Paced.betweenSteps();
+            Paced.betweenSteps(); // may pause, so that other threads get the core
         }
     }
 
     /** Adds the next entries. Returns whether there are more. */
-    private boolean some(PinnedView view, UsageTally tally) {
+    private boolean addNextEntries(PinnedView view, UsageTally tally) {
         for (int i = 0; i < ENTRIES_PER_VIEW; i++) {
-            cursor.key(name);
+            cursor.key(revisionKey);
             cursor.value(value);
-            RevisionKey.check(name.segment(), name.offset(), name.length());
-            long main = RevisionKey.main(name.segment(), name.offset());
+            RevisionKey.check(revisionKey.segment(), revisionKey.offset(), revisionKey.length());
+            long main = RevisionKey.main(revisionKey.segment(), revisionKey.offset());
             if (main > held.revision()) {
                 return false;
             }
             byte[] key = pair.wrap(value.segment(), value.offset(), value.length()).key();
             if (tally.wants(key)) {
-                int sub = RevisionKey.sub(name.segment(), name.offset());
+                int sub = RevisionKey.sub(revisionKey.segment(), revisionKey.offset());
                 tally.add(key, pair.valueLength(), view.isValueAt(key, held.revision(), main, sub));
             }
             if (!cursor.next()) {

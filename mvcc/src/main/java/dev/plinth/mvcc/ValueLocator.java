@@ -12,13 +12,18 @@ import java.lang.foreign.MemorySegment;
 import java.util.Locale;
 
 /**
- * Finds the stored pair of a revision: recent ones in the write buffer, older ones in the page
- * store. Reuses internal objects, so it allocates nothing per lookup and belongs to one thread.
+ * Finds the key-value pair that a put has stored, given the revision of that put. Recent pairs are
+ * in the write buffer, and older ones in the page store (the database file). Reuses internal
+ * objects, so it allocates nothing per lookup and belongs to one thread.
  */
 final class ValueLocator {
     private final byte[] searchKey = new byte[RevisionKey.PUT_BYTES];
     private final ByteView view = new ByteView();
+
+    /** The parts of the write buffer, oldest first. */
     private final RevisionSegment[] segments;
+
+    /** The page store's state after the last flush. */
     private final Generation generation;
 
     // Where the last located pair is.
@@ -26,21 +31,28 @@ final class ValueLocator {
     long offset;
     int length;
 
-    /** The caller must load the segments before the generation, and keep the epoch pinned. */
+    /**
+     * The caller must load the segments before the generation, so that a flush in between hides no
+     * pair. It must also keep an epoch pinned, so that their memory is not reused.
+     */
     ValueLocator(RevisionSegment[] segments, Generation generation) {
         this.segments = segments;
         this.generation = generation;
     }
 
     /**
-     * Points to the pair of a put.
+     * Sets {@link #memory}, {@link #offset} and {@link #length} to the pair of the put with
+     * revision {@code main} and sub-revision {@code sub}.
      *
-     * @param used gets the pair's leaf. Its branches do not matter: a revision has only one pair
+     * @param used gets the leaf page with the pair, so that the caller can check it for damage
+     *     after reading. The branch pages need no check: a revision has only one pair, so a wrong
+     *     path cannot find another one
      * @throws StoreCorruptedException if the index contains the revision but the database does not
      */
     void locate(long main, int sub, UsedPages used) {
         for (int i = segments.length - 1; i >= 0; i--) {
             RevisionSegment segment = segments[i];
+            // The newest segment that begins at or before the revision contains it.
             if (segment.reaches(main, sub)) {
                 int entry = segment.entry(main, sub);
                 memory = segment.memory(entry);
@@ -52,7 +64,8 @@ final class ValueLocator {
         RevisionKey.write(searchKey, main, sub);
         Bucket pairs = generation.bucket(SchemaBucket.KEY);
         if (!pairs.get(searchKey, view, used)) {
-            // If a damaged page hides the pair, this names it.
+            // Search again, and check every page on the path. If a damaged page hides the pair,
+            // that throws an error which names the page.
             var _ = pairs.cursor(used).seek(searchKey);
             used.recheck();
             throw new StoreCorruptedException(

@@ -32,15 +32,18 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WriteView implements ReadView {
     /** A delete copies this many keys out of the index at a time. */
-    private static final int DELETED_AT_ONCE = 1024;
+    private static final int DELETE_BATCH_KEYS = 1024;
 
-    /** It stops earlier if they are this long together. */
-    private static final int DELETED_BYTES_AT_ONCE = 256 << 10;
+    /** A batch of keys to delete also ends once its keys have this many bytes together. */
+    private static final int DELETE_BATCH_BYTES = 256 << 10;
 
     private final KeyValueStore store;
     private final Lessor lessor;
     private final NamespaceQuotas quotas;
+
+    /** Receives the result of each lookup or change in the index. */
     private final KeyState state = new KeyState();
+
     private final Changes changes = new Changes();
 
     private Backend backend;
@@ -48,8 +51,15 @@ public final class WriteView implements ReadView {
     private IndexReader indexReader;
     private long beginRevision;
     private long compactRevision;
+
+    /** The sub-revision of the next change, which is also the number of changes so far. */
     private int sub;
+
+    /**
+     * The handle of the pin that keeps the memory which this transaction reads from being reused.
+     */
     private int ticket;
+
     private boolean open;
 
     WriteView(
@@ -73,7 +83,7 @@ public final class WriteView implements ReadView {
         if (open) {
             throw new IllegalStateException("the previous write transaction has not ended");
         }
-        backend.beginMaintenance();
+        backend.beginMaintenance(); // takes the apply lock, which keeps flushes out
         ticket = backend.epochs().pin();
         open = true;
         beginRevision = currentRevision;
@@ -144,10 +154,10 @@ public final class WriteView implements ReadView {
         return put(key, ValueBytes.of(value), lease);
     }
 
-    /** Like {@link #put(byte[], byte[], long)}, for a value that has no array of its own. */
+    /** Like {@link #put(byte[], byte[], long)}, for a value that is not a separate byte array. */
     public long put(byte[] key, ValueBytes value, long lease) {
         int length = value.length();
-        int gap = beginPut(key, length, length, lease);
+        int gap = beginPut(key, length, /* room= */ length, lease);
         if (length > 0) {
             value.copyTo(backend.revisions().lastData(), gap);
         }
@@ -163,27 +173,29 @@ public final class WriteView implements ReadView {
         Objects.checkFromIndexSize(offset, length, array.length);
         RevisionBuffer buffer = backend.revisions();
         if (RevisionBuffer.isWorthSharing(array, length)) {
-            buffer.share(beginPut(key, length, 0, lease), array, offset, length);
+            buffer.share(beginPut(key, length, /* room= */ 0, lease), array, offset, length);
         } else {
-            int gap = beginPut(key, length, length, lease);
+            int gap = beginPut(key, length, /* room= */ length, lease);
             System.arraycopy(array, offset, buffer.lastData(), gap, length);
         }
         return endPut(key, lease);
     }
 
     /**
-     * Writes a pair except for its value, and returns where that belongs in the buffer.
+     * Adds a put to the index, and writes its pair to the write buffer, except for the value.
+     * Returns the <em>gap</em>: the offset in the buffer's last array at which the value belongs.
      *
-     * @param room how many bytes to leave for it there
+     * @param room how many bytes to leave free at the gap: the value's length, or 0 if the value
+     *     stays in the caller's array
      */
     private int beginPut(byte[] key, int valueLength, int room, long lease) {
         requireOpen();
         long main = beginRevision + 1;
-        countSize(key, (long) key.length + valueLength);
+        updateQuotaUsage(key, (long) key.length + valueLength);
         index.put(key, main, sub, state);
         int size = KeyValueEncoder.size(key, state.create, main, state.version, valueLength, lease);
         RevisionBuffer buffer = backend.revisions();
-        byte[] target = buffer.append(main, sub, false, size - valueLength + room);
+        byte[] target = buffer.append(main, sub, /* tombstone= */ false, size - valueLength + room);
         int gap =
                 KeyValueEncoder.writeBeforeValue(
                         target,
@@ -198,8 +210,8 @@ public final class WriteView implements ReadView {
     }
 
     private long endPut(byte[] key, long lease) {
-        recordChange(key, false, state.create);
-        moveLease(key, state.version > 1, lease);
+        recordChange(key, /* tombstone= */ false, state.create);
+        moveLease(key, /* existed= */ state.version > 1, lease);
         return beginRevision + 1;
     }
 
@@ -245,7 +257,7 @@ public final class WriteView implements ReadView {
             if (batch.hasRoom()) {
                 return deleted;
             }
-            from = batch.keys.getLast();
+            from = batch.keys.getLast(); // now deleted, so the next scan skips it
         }
     }
 
@@ -261,27 +273,31 @@ public final class WriteView implements ReadView {
         }
 
         boolean hasRoom() {
-            return keys.size() < DELETED_AT_ONCE && bytes < DELETED_BYTES_AT_ONCE;
+            return keys.size() < DELETE_BATCH_KEYS && bytes < DELETE_BATCH_BYTES;
         }
     }
 
     private boolean delete(byte[] key) {
         long main = beginRevision + 1;
-        countSize(key, LiveKeys.ABSENT);
+        updateQuotaUsage(key, LiveKeys.ABSENT);
         if (!index.tombstone(key, main, sub, state)) {
             return false;
         }
+        // A tombstone is a pair with only a key: its revisions, version and lease are 0.
         int size = KeyValueEncoder.size(key, 0, 0, 0, Bytes.EMPTY, 0);
         RevisionBuffer buffer = backend.revisions();
-        byte[] target = buffer.append(main, sub, true, size);
+        byte[] target = buffer.append(main, sub, /* tombstone= */ true, size);
         KeyValueEncoder.write(target, buffer.lastOffset(), key, 0, 0, 0, Bytes.EMPTY, 0);
-        recordChange(key, true, 0);
-        moveLease(key, true, 0);
+        recordChange(key, /* tombstone= */ true, /* create= */ 0);
+        moveLease(key, /* existed= */ true, /* lease= */ 0);
         return true;
     }
 
-    /** Updates the quota usage. Call this before the change. */
-    private void countSize(byte[] key, long size) {
+    /**
+     * Tells the prefix quotas the new size of a key and its value, or notes that the key defines a
+     * quota. Call this before the change, because it reads the old size.
+     */
+    private void updateQuotaUsage(byte[] key, long size) {
         if (quotas.concerns(key)) {
             quotas.changed(key, liveKeys().sizeOf(key), size);
         } else if (NamespaceQuotas.isQuotaKey(key)) {
@@ -289,9 +305,14 @@ public final class WriteView implements ReadView {
         }
     }
 
+    /**
+     * Notes the change that was just appended to the write buffer, for the watchers, and advances
+     * the sub-revision.
+     */
     private void recordChange(byte[] key, boolean tombstone, long create) {
         RevisionBuffer buffer = backend.revisions();
         if (buffer.hasSpilled(beginRevision + 1)) {
+            // The transaction is too large for the heap, and has moved to a scratch file.
             changes.addSpilled(buffer, beginRevision + 1);
         } else {
             changes.add(key, tombstone, create, buffer.lastSegment(), buffer.lastEntry());
@@ -324,6 +345,7 @@ public final class WriteView implements ReadView {
     public void end() {
         requireOpen();
         if (quotas.isTouched()) {
+            // This transaction has changed keys that define quotas. Put those into effect.
             quotas.settle(liveKeys());
         }
         open = false;
@@ -332,20 +354,22 @@ public final class WriteView implements ReadView {
             if (changed()) {
                 store.publish(beginRevision + 1, changes);
             } else {
-                // Deletions that found nothing may have made the counts look unsettled.
+                // Even the deletion of a missing key marks the quotas' counts as being changed.
+                // Mark them as valid again.
                 quotas.published(beginRevision);
             }
         } finally {
-            // Now rather than in the next transaction, which may be hours away.
+            // Free the changes' memory now, because the next transaction may be hours away.
             changes.clear();
             backend.endMaintenance();
         }
     }
 
     /**
-     * Ends a transaction without changes. Abandons one with changes, unless {@link #end} was called
-     * before. If the database was opened with the deprecated options of release 0.1.0, this always
-     * ends the transaction, as it did then.
+     * Does nothing after {@link #end}. Otherwise, ends the transaction if it has no changes. If it
+     * has some, they are never published, and the backend stops writing. If the database was opened
+     * with the deprecated options of release 0.1.0, this always ends the transaction, as it did
+     * then.
      */
     @Override
     @SuppressWarnings("deprecation")

@@ -22,7 +22,12 @@ import java.util.Locale;
 
 /** {@code plinth disk calls}: measures system calls from Java. */
 final class CallsCommand {
-    private static final int IO_ERROR = 6;
+    private static final int EXIT_IO_ERROR = 6;
+
+    /**
+     * Converts {@code --seconds} to rounds. In a round, each way of calling runs one batch of
+     * calls.
+     */
     private static final int ROUNDS_PER_SECOND = 40;
 
     private final Console console;
@@ -32,7 +37,9 @@ final class CallsCommand {
     private CallsCommand(Console console, ParsedFlags flags) throws CommandFailure {
         this.console = console;
         this.format = DiskReportFormat.of(flags);
-        this.seconds = flags.count("seconds", 0, Integer.MAX_VALUE / ROUNDS_PER_SECOND);
+        this.seconds =
+                flags.count(
+                        "seconds", /* min= */ 0, /* max= */ Integer.MAX_VALUE / ROUNDS_PER_SECOND);
     }
 
     static Command command(Console console) {
@@ -51,7 +58,7 @@ final class CallsCommand {
                 .does(
                         IoAction.reporting(
                                 "plinth disk calls",
-                                IO_ERROR,
+                                EXIT_IO_ERROR,
                                 console,
                                 flags -> {
                                     CallsCommand command = new CallsCommand(console, flags);
@@ -68,7 +75,7 @@ final class CallsCommand {
         Clock clock = new SystemClock();
         try (ProgressBar bar = new ProgressBar(console::errorText, clock::monotonicNanos, style)) {
             int rounds = Math.max(1, seconds) * ROUNDS_PER_SECOND;
-            CallBench bench = new CallBench(directory.resolve("blocks"), rounds, 1);
+            CallBench bench = new CallBench(directory.resolve("blocks"), rounds, /* seed= */ 1);
             return bench.run((done, all) -> bar.update((double) done / all, () -> "measuring"));
         } finally {
             Files.delete(directory);

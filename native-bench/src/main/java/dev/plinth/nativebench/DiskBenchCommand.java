@@ -37,12 +37,12 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code plinth disk bench}: measures durable writes. */
 final class DiskBenchCommand {
-    private static final int IO_ERROR = 6;
+    private static final int EXIT_IO_ERROR = 6;
     private static final int MEBI = 1 << 20;
 
     private final Console console;
     private final DiskReportFormat format;
-    private final @Nullable Path html;
+    private final @Nullable Path htmlFile;
     private final BenchOptions options;
     private final Disk disk = new LinuxDisk();
     private final Clock clock = new SystemClock();
@@ -50,7 +50,7 @@ final class DiskBenchCommand {
     private DiskBenchCommand(Console console, ParsedFlags flags) throws CommandFailure {
         this.console = console;
         this.format = DiskReportFormat.of(flags);
-        this.html = flags.path("html");
+        this.htmlFile = flags.path("html");
         this.options = options(flags);
     }
 
@@ -100,7 +100,7 @@ final class DiskBenchCommand {
                                 "size", "4096,16384,65536", "Bytes per write, multiples of 512"),
                         Flag.counts("depth", "1,8", "Numbers of concurrent writers to the file"),
                         Flag.texts("interfere", "none,database", "Kinds of second writer"),
-                        Flag.texts("path", methods(), "Write methods"),
+                        Flag.texts("path", allMethodLabels(), "Write methods"),
                         Flag.count("file-size", 64, "Size of each file in MB"),
                         Flag.number("seed", 1, "Seed for the order of slices"),
                         Flag.text("html", "", "Also write a report with charts to this file"))
@@ -108,12 +108,12 @@ final class DiskBenchCommand {
                 .does(
                         IoAction.reporting(
                                 "plinth disk bench",
-                                IO_ERROR,
+                                EXIT_IO_ERROR,
                                 console,
                                 flags -> new DiskBenchCommand(console, flags).run()));
     }
 
-    private static String methods() {
+    private static String allMethodLabels() {
         return Arrays.stream(WritePath.values())
                 .map(WritePath::label)
                 .collect(Collectors.joining(","));
@@ -121,21 +121,21 @@ final class DiskBenchCommand {
 
     private static BenchOptions options(ParsedFlags flags) throws CommandFailure {
         Path directory = Path.of(flags.arguments().isEmpty() ? "." : flags.arguments().getFirst());
-        int fileMin = Math.toIntExact(BenchOptions.FILE_BYTES_MIN / MEBI);
-        int fileMax = Math.toIntExact(BenchOptions.FILE_BYTES_MAX / MEBI);
+        int fileMibMin = Math.toIntExact(BenchOptions.FILE_BYTES_MIN / MEBI);
+        int fileMibMax = Math.toIntExact(BenchOptions.FILE_BYTES_MAX / MEBI);
         BenchOptions options =
                 new BenchOptions(
                         directory,
                         Objects.requireNonNullElse(flags.path("neighbour"), directory),
-                        flags.count("seconds", 1),
-                        flags.counts("size", 1, DiskLoad.SIZE_MAX),
-                        flags.counts("depth", 1, DiskLoad.DEPTH_MAX),
+                        flags.count("seconds", /* min= */ 1),
+                        flags.counts("size", /* min= */ 1, DiskLoad.SIZE_MAX),
+                        flags.counts("depth", /* min= */ 1, DiskLoad.DEPTH_MAX),
                         flags.choices("interfere", Interference.values(), Interference::label),
                         flags.choices("path", WritePath.values(), WritePath::label),
-                        (long) flags.count("file-size", fileMin, fileMax) * MEBI,
+                        (long) flags.count("file-size", fileMibMin, fileMibMax) * MEBI,
                         flags.number("seed"));
         try {
-            // This fails for a size that no disk accepts.
+            // Called only to validate: it throws if a size is not a multiple of 512.
             options.loads();
         } catch (IllegalArgumentException e) {
             throw new CommandFailure("--size: " + e.getMessage());
@@ -162,8 +162,8 @@ final class DiskBenchCommand {
         String name = "plinth-disk-bench-" + ProcessHandle.current().pid();
         Path work = options.directory().resolve(name);
         Path neighbourWork = options.neighbourDirectory().resolve(name);
-        Thread removal = new Thread(() -> remove(work, neighbourWork));
-        Runtime.getRuntime().addShutdownHook(removal);
+        Thread cleanUpHook = new Thread(() -> remove(work, neighbourWork));
+        Runtime.getRuntime().addShutdownHook(cleanUpHook);
         try (ProgressBar bar = new ProgressBar(console::errorText, clock::monotonicNanos, style)) {
             Bench bench =
                     new Bench(
@@ -174,16 +174,18 @@ final class DiskBenchCommand {
                             options);
             return bench.run(work, neighbourWork, machine());
         } finally {
-            Runtime.getRuntime().removeShutdownHook(removal);
+            Runtime.getRuntime().removeShutdownHook(cleanUpHook);
             remove(work, neighbourWork);
         }
     }
 
-    /** Removes all files. Also runs after Ctrl-C. */
+    /**
+     * Removes both work directories with their files. The shutdown hook runs this after Ctrl-C too.
+     */
     private void remove(Path work, Path neighbourWork) {
-        for (Path directoryMade : List.of(work, neighbourWork)) {
+        for (Path directory : List.of(work, neighbourWork)) {
             try {
-                Bench.remove(disk, directoryMade);
+                Bench.remove(disk, directory);
             } catch (IOException e) {
                 console.error("plinth disk bench: left behind: " + e.getMessage());
             }
@@ -198,6 +200,7 @@ final class DiskBenchCommand {
                 + Runtime.version();
     }
 
+    /** Prints the result, and writes the HTML report if {@code --html} asks for one. */
     private void print(BenchResult result, Verdict verdict) throws IOException {
         switch (format) {
             case TEXT -> {
@@ -207,10 +210,10 @@ final class DiskBenchCommand {
             case JSON -> console.println(BenchJson.of(result, verdict));
         }
         console.flush();
-        if (html != null) {
-            Path unfinished = html.resolveSibling(html.getFileName() + ".part");
+        if (htmlFile != null) {
+            Path unfinished = htmlFile.resolveSibling(htmlFile.getFileName() + ".part");
             Files.writeString(unfinished, HtmlReport.of(result, verdict));
-            Files.move(unfinished, html, StandardCopyOption.REPLACE_EXISTING);
+            Files.move(unfinished, htmlFile, StandardCopyOption.REPLACE_EXISTING);
         }
     }
 }

@@ -18,8 +18,8 @@ import java.nio.file.Path;
 
 /** {@code plinth disk check}: reports problems of the storage. */
 final class DiskCheckCommand {
-    private static final int ERROR_FOUND = 1;
-    private static final int IO_ERROR = 6;
+    private static final int EXIT_ERROR_FOUND = 1;
+    private static final int EXIT_IO_ERROR = 6;
 
     private DiskCheckCommand() {}
 
@@ -51,7 +51,7 @@ final class DiskCheckCommand {
                 .does(
                         IoAction.reporting(
                                 "plinth disk check",
-                                IO_ERROR,
+                                EXIT_IO_ERROR,
                                 console,
                                 flags -> check(console, flags)));
     }
@@ -71,8 +71,9 @@ final class DiskCheckCommand {
             case TEXT -> console.print(StorageText.text(report));
             case JSON -> console.println(StorageText.json(report));
         }
+        // A strict server refuses the storage if any finding has the level ERROR.
         if (report.isRefusedWhenStrict()) {
-            throw ToolFailure.silent(ERROR_FOUND);
+            throw ToolFailure.silent(EXIT_ERROR_FOUND);
         }
     }
 }

@@ -17,7 +17,8 @@ public final class DiskMain {
     }
 
     static int run(Console console, List<String> words) {
-        return new CommandLine(commands(console), console, false).execute(words);
+        return new CommandLine(commands(console), console, /* repeatsErrors= */ false)
+                .execute(words);
     }
 
     private static Command commands(Console console) {
@@ -32,6 +33,8 @@ public final class DiskMain {
                                   plinth disk bench /var/lib/plinth --html report.html
                                   plinth disk calls\
                                 """);
+        // This parent is never run. It puts "plinth" before the command's name in usage texts, and
+        // passes on its settings: no abbreviated subcommands, and exit code 2 for wrong usage.
         new Command("plinth", "").exactNames().strict().add(root);
         root.add(
                 DiskCheckCommand.command(console),

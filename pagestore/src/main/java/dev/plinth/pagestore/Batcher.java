@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * fails again. So a change may run several times, and must have no effects outside the transaction.
  * If the commit fails, all callers get the error.
  *
- * <p>Any thread.
+ * <p>Any thread may call it.
  */
 public final class Batcher {
     private final Database database;
@@ -26,7 +26,7 @@ public final class Batcher {
     private final long delayNanosMax;
 
     /** The batch that new calls join; null if the next call starts one. */
-    private @Nullable Batch open;
+    private @Nullable Batch openBatch;
 
     private static final class Batch {
         final List<Call> calls = new ArrayList<>();
@@ -55,7 +55,7 @@ public final class Batcher {
         this.delayNanosMax = delayNanosMax;
     }
 
-    /** bbolt's defaults: 1000 calls, 10 ms. */
+    /** Creates a batcher with bbolt's defaults: 1000 calls, 10 ms. */
     public static Batcher withDefaults(Database database) {
         return new Batcher(database, 1000, TimeUnit.MILLISECONDS.toNanos(10));
     }
@@ -66,25 +66,26 @@ public final class Batcher {
             database.update(change);
             return;
         }
-        // Otherwise this call could wait for a batch that waits for this thread.
+        // Throw if this thread is inside Database.update: it could wait for a batch that waits for
+        // this thread.
         database.requireOutsideUpdate();
         Call call = new Call(change, new CompletableFuture<>());
         Batch batch;
         boolean first;
         synchronized (this) {
-            Batch current = open;
+            Batch current = openBatch;
             first = current == null;
             batch = current == null ? new Batch() : current;
             batch.calls.add(call);
             boolean isFull = batch.calls.size() >= callsMax;
-            open = isFull ? null : batch;
+            openBatch = isFull ? null : batch;
             if (isFull) {
                 batch.full.complete(true);
             }
         }
         if (first) {
             batch.full.completeOnTimeout(false, delayNanosMax, TimeUnit.NANOSECONDS).join();
-            run(close(batch));
+            run(closeBatch(batch));
         }
         if (await(call) == Outcome.RUN_ALONE) {
             database.update(change);
@@ -92,9 +93,9 @@ public final class Batcher {
     }
 
     /** Lets no more calls join the batch, and returns those that did. */
-    private synchronized List<Call> close(Batch batch) {
-        if (open == batch) {
-            open = null;
+    private synchronized List<Call> closeBatch(Batch batch) {
+        if (openBatch == batch) {
+            openBatch = null;
         }
         return batch.calls;
     }
@@ -115,26 +116,27 @@ public final class Batcher {
 
     /** Commits all changes that do not throw, and tells each caller how its change ended. */
     private void run(List<Call> calls) {
-        List<Call> left = new ArrayList<>(calls);
-        while (!left.isEmpty()) {
+        List<Call> remaining = new ArrayList<>(calls);
+        while (!remaining.isEmpty()) {
             int[] succeeded = {0};
             try {
                 database.update(transaction -> {
-                    for (Call call : left) {
+                    for (Call call : remaining) {
                         call.change.accept(transaction);
                         succeeded[0]++;
                     }
                 });
             } catch (RuntimeException | Error e) {
-                if (succeeded[0] == left.size()) {
+                if (succeeded[0] == remaining.size()) {
                     // No change failed, so the commit did.
-                    left.forEach(call -> call.outcome.completeExceptionally(e));
+                    remaining.forEach(call -> call.outcome.completeExceptionally(e));
                     return;
                 }
-                left.remove(succeeded[0]).outcome.complete(Outcome.RUN_ALONE);
+                // The change after the successful ones has thrown. Retry the batch without it.
+                remaining.remove(succeeded[0]).outcome.complete(Outcome.RUN_ALONE);
                 continue;
             }
-            left.forEach(call -> call.outcome.complete(Outcome.COMMITTED));
+            remaining.forEach(call -> call.outcome.complete(Outcome.COMMITTED));
             return;
         }
     }

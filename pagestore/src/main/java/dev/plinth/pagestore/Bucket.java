@@ -74,7 +74,7 @@ public final class Bucket {
         return get(key, key.length);
     }
 
-    /** Like {@link #get(byte[])}. */
+    /** Returns the value of a key as {@link #get(byte[])} does, for a key in a segment. */
     public @Nullable MemorySegment get(MemorySegment key) {
         byte[] bytes = key.toArray(ValueLayout.JAVA_BYTE);
         return get(bytes, bytes.length);
@@ -109,12 +109,13 @@ public final class Bucket {
      * @return false if there is no such value; the view then stays unchanged
      */
     public boolean get(byte[] key, ByteView view) {
-        return get(key, key.length, view, null);
+        return get(key, key.length, view, /* used= */ null);
     }
 
     /**
-     * Like {@link #get(byte[], ByteView)}, and adds the key's leaf to the used pages. A commit
-     * checks its pages by itself, so a write transaction adds nothing.
+     * Points the view to the value of a key, and adds the key's leaf page to {@code used}, so that
+     * the caller can verify its checksum after copying the value. A commit checks its pages by
+     * itself, so a write transaction adds nothing.
      *
      * <p>The branches above the leaf are not added. Their damage can hide the key or lead to an
      * older value of it. If that matters, use {@link #cursor(UsedPages)}.
@@ -123,9 +124,12 @@ public final class Bucket {
         return get(key, key.length, view, used);
     }
 
-    /** Like {@link #get(byte[], ByteView)}. Copies the key to the view's scratch space. */
+    /**
+     * Works as {@link #get(byte[], ByteView)} does, for a key in a segment. The key is copied to an
+     * array that the view keeps for reuse.
+     */
     public boolean get(MemorySegment key, ByteView view) {
-        return get(view.scratch(key), (int) key.byteSize(), view, null);
+        return get(view.scratch(key), (int) key.byteSize(), view, /* used= */ null);
     }
 
     private boolean get(byte[] key, int keyLength, ByteView view, @Nullable UsedPages used) {
@@ -160,13 +164,16 @@ public final class Bucket {
     /** Creates a cursor for the calling thread. It has no position yet. */
     public Cursor cursor() {
         transaction.requireOpen();
-        return new Cursor(this, null, null);
+        return new Cursor(this, /* window= */ null, /* used= */ null);
     }
 
-    /** Like {@link #cursor()}. The cursor adds each page that it enters to the used pages. */
+    /**
+     * Creates a cursor that adds each page that it enters to {@code used}, so that the caller can
+     * verify their checksums after copying from them.
+     */
     public Cursor cursor(UsedPages used) {
         transaction.requireOpen();
-        return new Cursor(this, null, used);
+        return new Cursor(this, /* window= */ null, used);
     }
 
     /** The nested bucket with this name, or null if there is none. */
@@ -217,26 +224,26 @@ public final class Bucket {
     /** Inserts or replaces a value. */
     public void put(byte[] key, byte[] value) {
         checkPut(key.length, value.length);
-        tree.put(key, key.length, value, false);
+        tree.put(key, key.length, value, /* isBucket= */ false);
     }
 
     /** Inserts or replaces a value. */
     public void put(byte[] key, MemorySegment value) {
         checkPut(key.length, value.byteSize());
-        tree.put(key, key.length, value, false);
+        tree.put(key, key.length, value, /* isBucket= */ false);
     }
 
     /** Inserts or replaces a value. */
     public void put(MemorySegment key, MemorySegment value) {
-        byte[] scratch = writer().scratch(key);
+        byte[] scratch = requireWritable().scratch(key);
         int keyLength = (int) key.byteSize();
         checkPut(keyLength, value.byteSize());
-        tree.put(scratch, keyLength, value, false);
+        tree.put(scratch, keyLength, value, /* isBucket= */ false);
     }
 
     /** Inserts a value unless its key has one. Returns whether it has inserted it. */
     public boolean putIfAbsent(byte[] key, byte[] value) {
-        writer();
+        requireWritable();
         if (get(key, new ByteView())) {
             return false;
         }
@@ -245,7 +252,7 @@ public final class Bucket {
     }
 
     private void checkPut(int keyLength, long valueSize) {
-        writer();
+        requireWritable();
         if (keyLength == 0) {
             throw new DatabaseException.KeyRequired();
         }
@@ -264,17 +271,17 @@ public final class Bucket {
 
     /** Deletes a key. Does nothing if it does not exist. */
     public void delete(MemorySegment key) {
-        delete(writer().scratch(key), (int) key.byteSize());
+        delete(requireWritable().scratch(key), (int) key.byteSize());
     }
 
     private void delete(byte[] key, int keyLength) {
-        writer();
+        requireWritable();
         tree.delete(key, keyLength);
     }
 
     /** Creates a nested bucket. Fails if it exists. */
     public Bucket createBucket(byte[] name) {
-        writer();
+        requireWritable();
         checkName(name);
         switch (tree.kindOf(name, name.length)) {
             case BUCKET -> throw new DatabaseException.BucketExists();
@@ -286,7 +293,7 @@ public final class Bucket {
 
     /** The nested bucket with this name. Creates it if it does not exist. */
     public Bucket createBucketIfMissing(byte[] name) {
-        writer();
+        requireWritable();
         checkName(name);
         Bucket bucket = bucket(name);
         return bucket != null ? bucket : createBucket(name);
@@ -303,7 +310,7 @@ public final class Bucket {
 
     /** Deletes a nested bucket with all its content. */
     public void deleteBucket(byte[] name) {
-        WriteTransaction writer = writer();
+        WriteTransaction writer = requireWritable();
         requireBucket(name);
         tree.deleteChild(name, writer.pageSink());
         children.remove(name);
@@ -322,7 +329,7 @@ public final class Bucket {
      * already made to it in this transaction are kept.
      */
     public void moveBucket(byte[] name, Bucket target) {
-        writer();
+        requireWritable();
         if (target.transaction != transaction) {
             throw new DatabaseException.DifferentDatabases();
         }
@@ -336,6 +343,8 @@ public final class Bucket {
             case MISSING -> {}
         }
         Bucket moved = bucket(name);
+        // requireBucket has ruled out null. The error also stands for a target inside the moved
+        // bucket.
         if (moved == null || target.isWithin(moved)) {
             throw new DatabaseException.SameBuckets();
         }
@@ -361,9 +370,9 @@ public final class Bucket {
         return false;
     }
 
-    /** Sets the sequence. */
+    /** Sets the number that {@link #sequence} returns. */
     public void setSequence(long value) {
-        writer();
+        requireWritable();
         tree.setSequence(value);
     }
 
@@ -374,15 +383,16 @@ public final class Bucket {
     }
 
     /**
-     * How full pages are after a split, from 0.1 to 1.0. Applies to this transaction only.
+     * Sets how full pages are after a split, from 0.1 to 1.0. Applies to this transaction only.
      *
      * <p>Without this call, a split leaves pages half full, with two exceptions. Keys that are
      * added after all others fill their pages completely. A value of at least eight pages that is
-     * put between other keys does not share its leaf with another such value. {@link
-     * dev.plinth.pagestore.options.FreelistKind#ARRAY} makes no exceptions.
+     * put between other keys does not share its leaf with another such value. With {@link
+     * dev.plinth.pagestore.options.FreelistKind#ARRAY}, which produces the same file as bbolt,
+     * there are no exceptions.
      */
     public void setFillPercent(double value) {
-        writer();
+        requireWritable();
         tree.setFillPercent(value);
     }
 
@@ -390,7 +400,7 @@ public final class Bucket {
      * The bucket's transaction, as a write transaction. Throws if it has ended or is read-only, so
      * each change calls this first.
      */
-    private WriteTransaction writer() {
+    private WriteTransaction requireWritable() {
         transaction.requireOpen();
         if (transaction instanceof WriteTransaction writer) {
             return writer;

@@ -19,9 +19,14 @@ final class BucketMeasure {
 
     private final Pages pages;
     private final MemorySegment map;
+
+    /** Whether the bucket is stored inside its parent's page. */
     private final boolean inline;
 
-    /** How many more pages to visit, in one element that all nested buckets share. */
+    /**
+     * How many more pages the walk may visit. It is an array of one element, so that the measures
+     * of all nested buckets share the count.
+     */
     private final long[] visitsLeft;
 
     private long branchPages;
@@ -44,16 +49,16 @@ final class BucketMeasure {
 
     static BucketStats of(Pages pages, BucketTree tree) {
         long visits = VISITS_MIN + VISITS_PER_PAGE_MAX * pages.readableEnd();
-        return of(pages, tree, 0, new long[] {visits});
+        return of(pages, tree, /* nesting= */ 0, new long[] {visits});
     }
 
     private static BucketStats of(Pages pages, BucketTree tree, int nesting, long[] visitsLeft) {
         BucketMeasure measure = new BucketMeasure(pages, tree.isInline(), visitsLeft);
         if (tree.isInline()) {
-            measure.leaf(tree.committedRootOffset(), nesting);
+            measure.visitLeaf(tree.committedRootOffset(), nesting);
             measure.depth = 1;
         } else {
-            measure.page(tree.rootPage(), 0, nesting);
+            measure.visitPage(tree.rootPage(), /* level= */ 0, nesting);
         }
         long pageSize = pages.pageSize();
         BucketStats own =
@@ -68,13 +73,19 @@ final class BucketMeasure {
                         measure.branchUsed,
                         (measure.leafPages + measure.leafOverflow) * pageSize,
                         measure.leafUsed,
-                        1,
-                        tree.isInline() ? 1 : 0,
+                        /* buckets= */ 1,
+                        /* inlineBuckets= */ tree.isInline() ? 1 : 0,
                         measure.inlineUsed);
         return own.plus(measure.nested);
     }
 
-    private void page(long page, int level, int nesting) {
+    /**
+     * Adds a page and everything below it to the counts.
+     *
+     * @param level how far the page is below the root of its bucket
+     * @param nesting how far its bucket is nested in the one that is measured
+     */
+    private void visitPage(long page, int level, int nesting) {
         if (level > Pages.DEPTH_MAX || nesting > Pages.PATH_MAX) {
             throw pages.corrupted(page, "tree too deep: a cycle of pages");
         }
@@ -89,24 +100,24 @@ final class BucketMeasure {
         }
         long offset = pages.locate(page);
         if (flags == PageHeader.LEAF) {
-            leaf(offset, nesting);
+            visitLeaf(offset, nesting);
         } else {
-            branch(offset, level, nesting);
+            visitBranch(offset, level, nesting);
         }
     }
 
-    private void branch(long offset, int level, int nesting) {
+    private void visitBranch(long offset, int level, int nesting) {
         int count = PageHeader.count(map, offset);
         long last = BranchPage.element(offset, count - 1);
         branchPages++;
         branchOverflow += PageHeader.overflow(map, offset);
         branchUsed += BranchPage.keyOffset(map, last) + BranchPage.keySize(map, last) - offset;
         for (int i = 0; i < count; i++) {
-            page(BranchPage.child(map, BranchPage.element(offset, i)), level + 1, nesting);
+            visitPage(BranchPage.child(map, BranchPage.element(offset, i)), level + 1, nesting);
         }
     }
 
-    private void leaf(long offset, int nesting) {
+    private void visitLeaf(long offset, int nesting) {
         int count = PageHeader.count(map, offset);
         keys += count;
         long used = PageHeader.SIZE;
@@ -127,7 +138,7 @@ final class BucketMeasure {
                 BucketTree child =
                         BucketTree.ofValue(
                                 pages,
-                                null,
+                                /* space= */ null,
                                 offset / pages.pageSize(),
                                 LeafPage.valueOffset(map, element),
                                 LeafPage.valueSize(map, element));

@@ -6,17 +6,18 @@ package dev.plinth.pagestore;
  * @param branchPages branch pages, without their overflow pages
  * @param branchOverflowPages overflow pages of branches: pages that continue one too large for a
  *     single page
- * @param leafPages leaf pages, without their overflow pages; inline buckets have none
+ * @param leafPages leaf pages, without their overflow pages; an inline bucket, which is stored
+ *     inside its parent's page, has none
  * @param leafOverflowPages overflow pages of leaves
  * @param keys number of keys, including nested buckets' keys and names
  * @param depth levels of the tree, plus those of the deepest nested bucket
  * @param branchBytes size of the branch pages
- * @param branchUsedBytes how many of these bytes are in use
+ * @param branchUsedBytes how many of the branch pages' bytes are in use
  * @param leafBytes size of the leaf pages
- * @param leafUsedBytes how many of these bytes are in use
+ * @param leafUsedBytes how many of the leaf pages' bytes are in use
  * @param buckets number of buckets, including this one
  * @param inlineBuckets number of buckets stored inside their parent's page
- * @param inlineUsedBytes how many bytes inline buckets use there
+ * @param inlineUsedBytes how many bytes inline buckets use in their parents' pages
  */
 public record BucketStats(
         long branchPages,

@@ -45,7 +45,9 @@ public final class ByteView {
         return segment.get(ValueLayout.JAVA_BYTE, offset + checkIndex(index, 1));
     }
 
-    /** Reads eight bytes as a big-endian number, which matches key order. */
+    /**
+     * Reads eight bytes as a big-endian number. Compared as unsigned, such numbers sort as keys do.
+     */
     public long getLongBigEndian(int index) {
         return Long.reverseBytes(segment.get(Bytes.LONG, offset + checkIndex(index, Long.BYTES)));
     }
@@ -72,7 +74,7 @@ public final class ByteView {
         return java.util.Objects.checkFromIndexSize(index, count, length);
     }
 
-    // The comparison only saves the collector's write barrier.
+    // Not storing an unchanged reference saves the garbage collector's write barrier.
     @SuppressWarnings({"ReferenceEquality", "MemorySegmentReferenceEquality"})
     void set(MemorySegment newSegment, long newOffset, int newLength) {
         if (segment != newSegment) {
@@ -82,6 +84,7 @@ public final class ByteView {
         length = newLength;
     }
 
+    /** Copies a key to a reused array, which may be longer than the key, and returns that array. */
     byte[] scratch(MemorySegment key) {
         int size = Math.toIntExact(key.byteSize());
         if (scratch.length < size) {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the committed states of a {@link Database} durable while its writer continues. A state is
- * the version of the database that one commit has created. Any thread.
+ * the version of the database that one commit has created. Any thread may call this class.
  *
  * <p>With {@link Durability#AT_CHECKPOINT}, a commit writes its pages to the file without a sync
  * and publishes them. A reader of the new state sees these pages through the mapping: on Linux, a
@@ -50,19 +50,22 @@ final class Checkpoints {
 
     /**
      * Held while a checkpoint selects its state, and while the file is truncated. Truncation must
-     * know every state whose meta page is on the disk or about to be written. Always the last lock
-     * to be taken.
+     * know every state whose meta page is on the disk or about to be written. Take it after any
+     * other lock.
      */
-    private final Object fileEnd = new Object();
+    private final Object fileEndLock = new Object();
 
     /**
      * Size in pages of the state being checkpointed, or 0. The file must not become shorter. After
      * a failed checkpoint this remains, since its meta page may be on the disk. Guarded by {@link
-     * #fileEnd}.
+     * #fileEndLock}.
      */
     private long checkpointedPages;
 
-    /** The durable state and the reader slot that protects it. Only used with checkpoints. */
+    /**
+     * The durable state, and its slot in the {@link ReaderRegistry}, which keeps the writer from
+     * reusing its pages. Null if the database makes no checkpoints, or is closed.
+     */
     private volatile @Nullable DurableState durable;
 
     private static final class DurableState {
@@ -97,12 +100,17 @@ final class Checkpoints {
         return durable;
     }
 
+    /**
+     * Begins reading the durable state, or the current one if the database makes no checkpoints.
+     */
     ReadTransaction beginDurableRead() {
         DurableState current = durable;
         if (current == null) {
             return database.beginRead();
         }
         int slot = readers.claim(current.state.txid());
+        // If a checkpoint has replaced the state meanwhile, its pages may be reused. Move the slot
+        // to the new one.
         while (current != durable) {
             current = durable;
             if (current == null) { // the database is being closed, which waits for this slot
@@ -111,10 +119,15 @@ final class Checkpoints {
             }
             readers.set(slot, current.state.txid());
         }
-        return database.started(current.state, slot, null);
+        return database.started(current.state, slot, /* owner= */ null);
     }
 
-    /** Pins the durable state and opens its side files, for a copy to another machine. */
+    /**
+     * Prepares a copy for another machine: keeps the durable state's pages from being reused, and
+     * opens the files beside the database that belong to that state.
+     *
+     * @param kind names the caller's {@link Database#sideFile}, which is copied with the checksums
+     */
     TransferCopy beginTransfer(String kind) {
         checkpointing.lock();
         try {
@@ -125,7 +138,8 @@ final class Checkpoints {
                                 ? new MetaMarks(
                                         pageFile.savedSums().lastMark(), read.state().mark())
                                 : MetaMarks.NONE;
-                // A checkpoint that has failed may have saved the checksums of another state.
+                // Throw after an earlier failure: a failed checkpoint may have saved the checksums
+                // of another state.
                 database.requireSound();
                 return new TransferCopy(read, new Trailer(pageFile, marks, kind));
             } catch (RuntimeException | Error e) {
@@ -143,7 +157,8 @@ final class Checkpoints {
             DurableState last = durable;
             if (last == null) {
                 CommittedState current = database.state();
-                return new Checkpoint(current.txid(), current.txid(), false, 0);
+                return new Checkpoint(
+                        current.txid(), current.txid(), /* advanced= */ false, /* syncNanos= */ 0);
             }
             database.requireSound();
             return checkpointAfter(last);
@@ -175,6 +190,10 @@ final class Checkpoints {
         }
     }
 
+    /**
+     * Sends a few unsynced pages to the device, to shorten the next checkpoint. Returns whether it
+     * did.
+     */
     boolean writeBehind() {
         // Exclude checkpoints. The kernel reports a failed write only once, so if this call got the
         // error, a concurrent checkpoint would wrongly succeed.
@@ -196,7 +215,7 @@ final class Checkpoints {
 
     private Checkpoint checkpointAfter(DurableState last) throws IOException {
         ReadTransaction captured;
-        synchronized (fileEnd) {
+        synchronized (fileEndLock) {
             captured = database.beginRead();
             checkpointedPages = captured.state().meta().highWaterMark();
         }
@@ -204,7 +223,8 @@ final class Checkpoints {
         if (target.txid() == last.state.txid()) {
             captured.close();
             forgetCheckpointedPages();
-            return new Checkpoint(target.txid(), last.metaTxid, false, 0);
+            return new Checkpoint(
+                    target.txid(), last.metaTxid, /* advanced= */ false, /* syncNanos= */ 0);
         }
         boolean done = false;
         try {
@@ -216,8 +236,11 @@ final class Checkpoints {
                     database.savesChecksums()
                             ? new MetaMarks(pageFile.savedSums().save(target.meta()), target.mark())
                             : MetaMarks.NONE;
+            // The marks are hashes that tie the checksums and the caller's side file to this meta
+            // page.
             metaPage.fill((byte) 0);
-            pageFile.writeMeta(target.meta().withTxid(metaTxid), marks, metaPage, true);
+            pageFile.writeMeta(
+                    target.meta().withTxid(metaTxid), marks, metaPage, /* durable= */ true);
             long syncNanos = database.commits().nanos() - start;
             // The reader slot that protected this state during the checkpoint now protects it as
             // the durable one.
@@ -226,7 +249,7 @@ final class Checkpoints {
             readers.release(last.slot);
             done = true;
             forgetCheckpointedPages();
-            return new Checkpoint(target.txid(), metaTxid, true, syncNanos);
+            return new Checkpoint(target.txid(), metaTxid, /* advanced= */ true, syncNanos);
         } finally {
             if (!done) {
                 captured.close();
@@ -235,11 +258,11 @@ final class Checkpoints {
     }
 
     /**
-     * Call this once the checkpoint's meta page is in the file, where {@link PageFile#shrinkTo} can
-     * see it.
+     * Ends the limit that the checkpoint has set on truncation. Call this once its meta page is in
+     * the file, where {@link PageFile#shrinkTo} can see it.
      */
     private void forgetCheckpointedPages() {
-        synchronized (fileEnd) {
+        synchronized (fileEndLock) {
             checkpointedPages = 0;
         }
     }
@@ -249,7 +272,7 @@ final class Checkpoints {
      * call this.
      */
     boolean truncate(long cutBytesMax) throws IOException {
-        synchronized (fileEnd) {
+        synchronized (fileEndLock) {
             long end = Math.max(database.state().meta().highWaterMark(), checkpointedPages);
             return pageFile.shrinkTo(end, cutBytesMax);
         }

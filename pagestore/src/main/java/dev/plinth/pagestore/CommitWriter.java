@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Writes the commits of a {@link Database} to its file. It also owns the list of free pages and the
  * buffers, which one write transaction leaves to the next. Only for the thread that has the write
- * transaction, except for {@link #freeCounts}, {@link #totals} and {@link #shrinking}.
+ * transaction, except for {@link #freeCounts}, {@link #totals} and {@link #setShrinking}.
  */
 final class CommitWriter {
     private final Options options;
@@ -38,12 +38,15 @@ final class CommitWriter {
     private final boolean savesSums;
     private final ByteArena arena = new ByteArena();
     private final CommitBuffer commitBuffer;
-    private final WritableMapping writable;
+    private final WritableMapping writableMapping;
     private final TreeCounters totals = new TreeCounters();
-    private volatile boolean shrinking;
+    private volatile boolean isShrinking;
     private volatile @Nullable Freelist freelist;
     private volatile FreeCounts freeCounts = new FreeCounts(0, 0);
 
+    /**
+     * The numbers of pages that are free now, and of those that will be once no reader needs them.
+     */
     record FreeCounts(long free, long pending) {}
 
     CommitWriter(PageFile pageFile, Options options, MemorySegment metaPage, boolean savesSums) {
@@ -52,16 +55,20 @@ final class CommitWriter {
         this.pageFile = pageFile;
         this.metaPage = metaPage;
         this.commitBuffer = new CommitBuffer(pageFile.pageSize());
-        this.writable = new WritableMapping(pageFile, options.durability());
+        this.writableMapping = new WritableMapping(pageFile, options.durability());
     }
 
     void loadFreelist(CommittedState state) {
         Freelist loaded = followsBbolt() ? new ArrayFreelist() : new BitmapFreelist();
         loaded.load(freePages(state));
         freelist = loaded;
-        freeCounts = new FreeCounts(loaded.freeCount(), 0);
+        freeCounts = new FreeCounts(loaded.freeCount(), /* pending= */ 0);
     }
 
+    /**
+     * Finds the free pages of the opened state. If the database saves checksums and has found none,
+     * this also computes them.
+     */
     private long[] freePages(CommittedState state) {
         SavedSums saved = pageFile.savedSums();
         if (saved.isLoaded()) {
@@ -84,11 +91,13 @@ final class CommitWriter {
      */
     void prepare(long pages, long highWaterMark) {
         freelist().prepare(pages, sparePagesMax(highWaterMark));
-        // Adjacent pages only save time, which is not worth the risk of running out of space.
+        // The list may have chosen to extend the file, to get adjacent pages. That only saves time,
+        // and is not worth the risk of running out of space.
         if (freelist().isGrowing() && !pageFile.hasRoomToDouble(highWaterMark + pages)) {
             freelist().stopGrowing();
         }
-        MemorySegment file = writable.forCommit(pages, freelist().freeCount(), highWaterMark);
+        MemorySegment file =
+                writableMapping.forCommit(pages, freelist().freeCount(), highWaterMark);
         if (file != null) {
             commitBuffer.buildIn(file);
         }
@@ -97,6 +106,9 @@ final class CommitWriter {
     /**
      * Writes the pages of a commit and, unless a checkpoint does that, its meta page. Returns the
      * new state.
+     *
+     * @param mark identifies the caller's side file; see {@link WriteTransaction#setMark}
+     * @param counters the transaction's counters, to which this adds its writes and sync time
      */
     CommittedState write(CommittedState base, Meta meta, long mark, TreeCounters counters)
             throws IOException {
@@ -104,6 +116,7 @@ final class CommitWriter {
             pageFile.growTo(meta.highWaterMark());
         }
         counters.writes += pageFile.write(commitBuffer);
+        // Write zeros after the new end, which makes the syncs of the next commits cheaper.
         pageFile.writeAhead(base.meta().highWaterMark(), meta.highWaterMark());
         boolean durableNow = options.durability() == Durability.EVERY_COMMIT;
         if (durableNow) {
@@ -123,6 +136,7 @@ final class CommitWriter {
             counters.writes++;
         }
         if (savesSums) {
+            // Tell the next checkpoint which checksums it has to save.
             pageFile.savedSums().committed(meta.txid(), commitBuffer);
         }
         return next;
@@ -171,16 +185,19 @@ final class CommitWriter {
      * device.
      */
     private long sparePagesMax(long highWaterMark) {
-        if (options.durability() != Durability.EVERY_COMMIT || shrinking) {
+        if (options.durability() != Durability.EVERY_COMMIT || isShrinking) {
             return -1;
         }
         long used = highWaterMark - freelist().freeCount() - freelist().pendingCount();
         return used * options.sparePercent() / 100;
     }
 
-    /** While the file is being shrunk or filled by a compaction, commits leave no spare pages. */
-    void shrinking(boolean value) {
-        shrinking = value;
+    /**
+     * Sets whether commits must use free pages instead of extending the file. That is wanted while
+     * the file is being shrunk, or filled by a compaction.
+     */
+    void setShrinking(boolean value) {
+        isShrinking = value;
     }
 
     ByteArena arena() {
@@ -191,6 +208,7 @@ final class CommitWriter {
         return commitBuffer;
     }
 
+    /** Reads the monotonic clock. The options carry it in their settings for waiting on a lock. */
     long nanos() {
         return options.lockWait().clock().monotonicNanos();
     }
@@ -208,6 +226,6 @@ final class CommitWriter {
     void close() {
         arena.close();
         commitBuffer.close();
-        writable.close();
+        writableMapping.close();
     }
 }

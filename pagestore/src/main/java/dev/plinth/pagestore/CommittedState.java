@@ -45,8 +45,8 @@ final class CommittedState {
     }
 
     /**
-     * The hash that identifies the caller's side file for this state, see {@link
-     * WriteTransaction#setMark}.
+     * A hash that identifies the records which the database's user has saved beside it for this
+     * state; see {@link WriteTransaction#setMark}.
      */
     long mark() {
         return mark;
@@ -60,12 +60,16 @@ final class CommittedState {
         new ConsistencyChecker(pages, meta, freePages, options, findings).run();
     }
 
-    /** Checks the consistency of this state, with the free pages that it implies. */
+    /**
+     * Checks the consistency of this state, with the free pages from its stored list, or else those
+     * that no tree uses.
+     */
     void check(CheckOptions checkOptions, Consumer<Finding> findings) {
         long[] freePages;
         try {
             freePages = FreePages.forCheck(meta, pages);
         } catch (DatabaseException.Corrupted e) {
+            // bbolt panics here, and its check reports that with this prefix.
             findings.accept(new Finding(Finding.Kind.UNREADABLE, e.page(), "panic: " + e.reason()));
             freePages = new long[0];
         }

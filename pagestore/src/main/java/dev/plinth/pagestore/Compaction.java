@@ -42,7 +42,7 @@ public final class Compaction {
     }
 
     /**
-     * Like the method above, but reports progress.
+     * Copies all of {@code source} into {@code target}, and reports progress.
      *
      * @param progress receives the bytes of keys and values copied so far, after each mebibyte and
      *     at the end
@@ -51,13 +51,14 @@ public final class Compaction {
             Database source, Database target, long transactionBytesMax, LongConsumer progress) {
         try (ReadTransaction reading = source.beginRead()) {
             Compaction compaction = new Compaction(target, transactionBytesMax, progress);
-            target.commits().shrinking(true);
+            // Make the commits reuse free pages, so that the file grows no more than it must.
+            target.commits().setShrinking(true);
             try {
-                compaction.bucket(List.of(), reading.root());
+                compaction.copyBucket(List.of(), reading.root());
                 compaction.transaction.commit();
                 progress.accept(compaction.copiedBytes);
             } finally {
-                target.commits().shrinking(false);
+                target.commits().setShrinking(false);
                 compaction.transaction.close();
             }
         }
@@ -88,24 +89,24 @@ public final class Compaction {
         copy(disk, source, target, targetOptions.current(), transactionBytesMax);
     }
 
-    private void bucket(List<byte[]> path, Bucket source) {
+    private void copyBucket(List<byte[]> path, Bucket source) {
         Cursor cursor = source.cursor();
         ByteView value = new ByteView();
-        Bucket into = open(path);
+        Bucket into = targetBucket(path);
         for (boolean more = cursor.first(); more; more = cursor.next()) {
             byte[] key = cursor.keyBytes();
             if (cursor.isBucket()) {
                 Bucket nested = Objects.requireNonNull(source.bucket(key));
-                account(key.length);
-                open(path).createBucket(key).setSequence(nested.sequence());
+                makeRoomFor(key.length);
+                targetBucket(path).createBucket(key).setSequence(nested.sequence());
                 List<byte[]> inner = new ArrayList<>(path);
                 inner.add(key);
-                bucket(inner, nested);
-                into = open(path); // the nested copy may have started a new transaction
+                copyBucket(inner, nested);
+                into = targetBucket(path); // the nested copy may have started a new transaction
             } else {
                 cursor.value(value);
-                if (account((long) key.length + value.length())) {
-                    into = open(path);
+                if (makeRoomFor((long) key.length + value.length())) {
+                    into = targetBucket(path);
                 }
                 into.put(key, value.segment().asSlice(value.offset(), value.length()));
             }
@@ -113,9 +114,10 @@ public final class Compaction {
     }
 
     /**
-     * Starts a new transaction if the current one would become too large. Returns whether it did.
+     * Counts the bytes of the next entry, and reports progress. If the transaction would become too
+     * large, this first commits it and starts a new one. Returns whether it did.
      */
-    private boolean account(long bytes) {
+    private boolean makeRoomFor(long bytes) {
         boolean full = transactionBytesMax != 0 && transactionBytes + bytes > transactionBytesMax;
         if (full) {
             transaction.commit();
@@ -131,7 +133,10 @@ public final class Compaction {
         return full;
     }
 
-    private Bucket open(List<byte[]> path) {
+    /**
+     * The target's bucket at a path of names, in the current transaction, set to fill its pages.
+     */
+    private Bucket targetBucket(List<byte[]> path) {
         Bucket bucket = transaction.root();
         for (byte[] name : path) {
             bucket = Objects.requireNonNull(bucket.bucket(name));

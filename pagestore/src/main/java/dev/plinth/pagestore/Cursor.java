@@ -61,8 +61,8 @@ public final class Cursor {
     }
 
     /**
-     * Like {@link #seek(byte[])}, but passes over damaged pages, so that a scan can continue after
-     * one. Only in a read transaction.
+     * Seeks as {@link #seek(byte[])} does, but passes over damaged pages, so that a scan can
+     * continue after one. It works only in a read transaction.
      *
      * @throws DatabaseException.Corrupted if the bucket's root is damaged
      */
@@ -75,7 +75,7 @@ public final class Cursor {
         return intact != null && seek(intact);
     }
 
-    /** Like {@link #seek(byte[])}. */
+    /** Seeks as {@link #seek(byte[])} does, for a key in a segment. */
     public boolean seek(MemorySegment key) {
         return seek(key.toArray(ValueLayout.JAVA_BYTE));
     }
@@ -143,7 +143,7 @@ public final class Cursor {
     public void value(ByteView view) {
         requireElement();
         requireValue();
-        long keyOffset = cursor.keyOffset();
+        long keyOffset = cursor.keyOffset(); // the value follows the key
         view.set(cursor.segment(), keyOffset + cursor.keySize(), cursor.valueSize());
     }
 
@@ -154,8 +154,8 @@ public final class Cursor {
     }
 
     /**
-     * Deletes the element. After that, next moves to its successor and previous to its predecessor.
-     * Does nothing if the last step found no element.
+     * Deletes the element. After that, {@link #next} moves to its successor and {@link #previous}
+     * to its predecessor. Does nothing if the last step found no element.
      */
     public void delete() {
         bucket.transaction().requireOpen();

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An open database file in bbolt's format, on which callers begin read and write transactions. Each
- * commit creates a new version of it, called a <em>state</em>. Any thread.
+ * commit creates a new version of it, called a <em>state</em>. Any thread may call this class.
  *
  * <h2>Reading and writing</h2>
  *
@@ -51,7 +51,7 @@ public final class Database implements AutoCloseable {
     private final PageFile pageFile;
     private final boolean savesChecksums;
     private final ReaderRegistry readers = new ReaderRegistry();
-    private final WriterLock writer;
+    private final WriterLock writerLock;
     private final Arena metaArena = Arena.ofShared();
     private final CommitWriter commits;
     private final Checkpoints checkpoints;
@@ -59,7 +59,10 @@ public final class Database implements AutoCloseable {
     private volatile CommittedState state;
     private volatile boolean open = true;
 
-    /** Whether the file is closed. That happens after {@link #open} ends and the readers leave. */
+    /**
+     * Whether the file is closed. That happens after the field {@code open} has become false and
+     * the last reader has ended.
+     */
     private volatile boolean isClosed;
 
     private volatile boolean hasOldCaller;
@@ -72,30 +75,33 @@ public final class Database implements AutoCloseable {
         this.savesChecksums = savesChecksums;
         this.options = options;
         this.pageFile = pageFile;
-        this.writer = new WriterLock(pageFile.path(), options.lockWait().clock());
-        this.commits = new CommitWriter(pageFile, options, metaPage(), savesChecksums);
-        this.checkpoints = new Checkpoints(this, readers, metaPage());
+        this.writerLock = new WriterLock(pageFile.path(), options.lockWait().clock());
+        this.commits = new CommitWriter(pageFile, options, allocateMetaPage(), savesChecksums);
+        this.checkpoints = new Checkpoints(this, readers, allocateMetaPage());
         if (!options.readOnly()) {
             pageFile.checked().ensureCapacity(meta.highWaterMark());
         } else {
-            // Here, a damaged state may still claim more pages than the file has.
+            // A read-only open accepts a damaged state that claims more pages than the file has.
             pageFile.checked().ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
         }
         this.state = CommittedState.of(pageFile, meta, pageFile.savedSums().callerMark());
     }
 
-    private MemorySegment metaPage() {
-        return metaArena.allocate(pageFile.pageSize(), 4096);
+    private MemorySegment allocateMetaPage() {
+        return metaArena.allocate(pageFile.pageSize(), /* byteAlignment= */ 4096);
     }
 
-    /** Like {@link #open(Disk, Path, Options)}, on the machine's disk with the default options. */
+    /**
+     * Opens a database on the machine's disk with the default options; see {@link #open(Disk, Path,
+     * Options)}.
+     */
     public static Database open(Path path) {
         return open(path, options -> options);
     }
 
     /**
-     * Like {@link #open(Path)}, with changes to the default options, for example {@code options ->
-     * options.withReadOnly(true)}.
+     * Opens a database on the machine's disk with changes to the default options, for example
+     * {@code options -> options.withReadOnly(true)}.
      */
     public static Database open(Path path, UnaryOperator<Options> changes) {
         return open(new LinuxDisk(), path, changes.apply(Options.defaults()));
@@ -107,17 +113,18 @@ public final class Database implements AutoCloseable {
      * first commit makes them void. So opening such a file for writing first compares all pages
      * with them.
      *
-     * @throws DatabaseException.Invalid and its siblings if the file is not a page file
+     * @throws DatabaseException.Invalid if the file is not in bbolt's format. A wrong version or
+     *     checksum in its meta pages causes {@code VersionMismatch} or {@code ChecksumMismatch}
      * @throws IllegalStateException if this process keeps the file open; see {@link LockWait}
      */
     public static Database open(Disk disk, Path path, Options options) {
-        return DatabaseOpening.open(disk, path, options, false);
+        return DatabaseOpening.open(disk, path, options, /* savesChecksums= */ false);
     }
 
     /**
-     * Like {@link #open(Disk, Path, Options)}, but keeps a checksum of every page in files beside
-     * the database. If they are missing or belong to another state, this reads all pages to compute
-     * them. Otherwise it reads none.
+     * Opens a database as {@link #open(Disk, Path, Options)} does, but keeps a checksum of every
+     * page in files beside the database. If they are missing or belong to another state, this reads
+     * all pages to compute them. Otherwise it reads none.
      *
      * <p>However a database is opened, a page that does not match its checksum causes a {@link
      * DatabaseException.Corrupted}.
@@ -128,7 +135,7 @@ public final class Database implements AutoCloseable {
         if (options.readOnly() || options.durability() != Durability.AT_CHECKPOINT) {
             throw new IllegalArgumentException("checksums are only saved at checkpoints");
         }
-        return DatabaseOpening.open(disk, path, options, true);
+        return DatabaseOpening.open(disk, path, options, /* savesChecksums= */ true);
     }
 
     /**
@@ -144,14 +151,18 @@ public final class Database implements AutoCloseable {
     /**
      * Whether this was opened with the options of release 0.1.0.
      *
-     * @deprecated only lets mvcc behave as such a program expects
+     * @deprecated exists only so that the module {@code mvcc} can behave as programs for that
+     *     release expect
      */
     @Deprecated(since = "0.2.0")
     public boolean hasOldCaller() {
         return hasOldCaller;
     }
 
-    /** Finishes the opening. */
+    /**
+     * Finishes the opening: loads the free pages, and starts checkpoints if the options ask for
+     * them.
+     */
     void prepare() {
         if (!options.readOnly() || options.preloadFreelist()) {
             commits.loadFreelist(state);
@@ -173,7 +184,7 @@ public final class Database implements AutoCloseable {
 
     /** Begins reading the current state. Never waits. */
     public ReadTransaction beginRead() {
-        return beginRead(null);
+        return beginRead(/* owner= */ null);
     }
 
     private ReadTransaction beginRead(@Nullable Thread owner) {
@@ -187,6 +198,12 @@ public final class Database implements AutoCloseable {
         return started(current, slot, owner);
     }
 
+    /**
+     * Creates the read transaction for a claimed reader slot. If the database is closed, this
+     * releases the slot and throws.
+     *
+     * @param owner the thread that will end the transaction; null if that is not known
+     */
     ReadTransaction started(CommittedState current, int slot, @Nullable Thread owner) {
         if (!open) {
             readers.release(slot);
@@ -218,7 +235,7 @@ public final class Database implements AutoCloseable {
         if (options.readOnly()) {
             throw new DatabaseException.ReadOnly();
         }
-        writer.acquire();
+        writerLock.acquire();
         try {
             if (!open) {
                 throw new DatabaseException.NotOpen();
@@ -226,10 +243,11 @@ public final class Database implements AutoCloseable {
             requireSound();
             commits.freelist().releasePending(readers.snapshots(checkpoints::durable));
             CommittedState base = state;
+            // With checkpoints, every second id is left for their meta pages; see Checkpoints.
             int step = options.durability() == Durability.AT_CHECKPOINT ? 2 : 1;
             return new WriteTransaction(this, base, base.txid() + step);
         } catch (RuntimeException | Error e) {
-            writer.release();
+            writerLock.release();
             throw e;
         }
     }
@@ -253,11 +271,15 @@ public final class Database implements AutoCloseable {
         });
     }
 
-    /** Like {@link #update}, and returns the function's result once the commit has succeeded. */
+    /**
+     * Runs a function as {@link #update} does, and returns its result once the commit has
+     * succeeded.
+     */
     public <T extends @Nullable Object> T updateAndGet(Function<WriteTransaction, T> change) {
         try (WriteTransaction transaction = beginWrite()) {
-            writer.pin();
-            transaction.manage();
+            writerLock
+                    .pin(); // a nested write on this thread now throws, instead of waiting for ever
+            transaction.manage(); // the function must not commit or roll back
             T result;
             try {
                 result = change.apply(transaction);
@@ -270,7 +292,7 @@ public final class Database implements AutoCloseable {
     }
 
     void requireOutsideUpdate() {
-        writer.requireNotPinned();
+        writerLock.requireNotPinned();
     }
 
     /**
@@ -297,7 +319,7 @@ public final class Database implements AutoCloseable {
      * is.
      */
     void beginCommit() {
-        writer.takeOver();
+        writerLock.takeOver();
     }
 
     /** Writes a transaction's pages, syncs them as the options say, and publishes the new state. */
@@ -307,7 +329,7 @@ public final class Database implements AutoCloseable {
 
     void endWrite(TreeCounters counters) {
         commits.end(counters);
-        writer.release();
+        writerLock.release();
     }
 
     /**
@@ -336,14 +358,14 @@ public final class Database implements AutoCloseable {
      */
     boolean truncate(long cutBytesMax) {
         boolean cut;
-        writer.acquire();
+        writerLock.acquire();
         try {
             requireSound();
             cut = checkpoints.truncate(cutBytesMax);
         } catch (IOException e) {
             throw fail("truncate", e);
         } finally {
-            writer.release();
+            writerLock.release();
         }
         if (cut) {
             sync();
@@ -351,7 +373,10 @@ public final class Database implements AutoCloseable {
         return cut;
     }
 
-    /** Waits until everything written is on stable storage. For {@link Durability#NEVER}. */
+    /**
+     * Waits until everything written is on stable storage. It is meant for {@link
+     * Durability#NEVER}, where commits do not sync.
+     */
     public void sync() {
         requireSound();
         try {
@@ -361,6 +386,7 @@ public final class Database implements AutoCloseable {
         }
     }
 
+    /** Blocks further writes, and returns the exception for the caller to throw. */
     DatabaseException fail(String action, IOException cause) {
         fail(cause);
         return new DatabaseException.Failed(pageFile.path(), action, cause);
@@ -406,9 +432,9 @@ public final class Database implements AutoCloseable {
     }
 
     /**
-     * Sets the size up to which the file can stay in the page cache. Beyond it, readers soon load
-     * only the pages that they need, and a {@link Scan} or a copy frees the pages that it has
-     * loaded.
+     * Sets the size up to which the file can stay in the page cache. If the file is larger, readers
+     * soon stop the kernel's read-ahead and load only the pages that they need, and a {@link Scan}
+     * or a copy frees the pages that it has loaded.
      *
      * @param bytes gives that size. It is called once, when the file is larger than 64 MiB
      */
@@ -423,12 +449,12 @@ public final class Database implements AutoCloseable {
      * write transaction is open.
      */
     public void shrinkBuffers() {
-        if (writer.tryAcquire()) {
+        if (writerLock.tryAcquire()) {
             try {
                 commits.arena().shrink();
                 commits.commitBuffer().shrink();
             } finally {
-                writer.release();
+                writerLock.release();
             }
         }
     }
@@ -466,9 +492,9 @@ public final class Database implements AutoCloseable {
     }
 
     /**
-     * Checks each page again at its next use. Call this regularly: the kernel may evict a page and
-     * read it from the device again, and does not tell. {@link UsedPages} covers the time between
-     * two calls.
+     * Makes each page be checked again at its next use. Otherwise, a page is only checked at its
+     * first use. Call this regularly: the kernel may evict a page and read it from the device
+     * again, and does not tell. {@link UsedPages} covers the time between two calls.
      */
     public void expireChecks() {
         pageFile.expireChecks();
@@ -493,15 +519,18 @@ public final class Database implements AutoCloseable {
     }
 
     /**
-     * Pins the durable state, to copy it together with its checksums and the caller's records.
+     * Begins a copy of the durable state, together with its checksums and the caller's side file.
      *
-     * @param kind of the {@linkplain #sideFile side file} that the state's mark belongs to
+     * @param kind the {@code KIND} in the name of that {@linkplain #sideFile side file}
      */
     public TransferCopy beginTransfer(String kind) {
         return checkpoints.beginTransfer(kind);
     }
 
-    /** The current state's {@linkplain WriteTransaction#setMark mark}. */
+    /**
+     * The current state's {@linkplain WriteTransaction#setMark mark}: a hash that identifies the
+     * records of the caller's side file.
+     */
     public long mark() {
         return state.mark();
     }
@@ -540,6 +569,7 @@ public final class Database implements AutoCloseable {
                 counts.free(),
                 counts.pending(),
                 FreelistPage.sizeOf(counts.free() + counts.pending()),
+                // The durable state has a reader slot too, but is no transaction.
                 snapshots.length - (checkpoints.durable() == null ? 0 : 1),
                 snapshots.length == 0 ? current.txid() : snapshots[0],
                 readers.starts(),
@@ -602,14 +632,15 @@ public final class Database implements AutoCloseable {
     }
 
     /**
-     * Like {@link #close}, but waits without a time limit for the read transactions that this
-     * thread has begun. For a program that passes them to other threads.
+     * Closes the database as {@link #close} does, but waits without a time limit for the read
+     * transactions that this thread has begun. Use it in a program that passes them to other
+     * threads.
      */
     public void closeAfterReaders() {
         if (isClosed) {
             return;
         }
-        writer.acquire();
+        writerLock.acquire();
         try {
             if (open && failure == null) {
                 checkpoint();
@@ -617,19 +648,21 @@ public final class Database implements AutoCloseable {
         } finally {
             open = false;
             checkpoints.end();
-            // A reader's thread may be waiting to write. It must fail, or its reader never ends.
-            writer.release();
+            // Release the lock before waiting for the readers. A thread with an open read
+            // transaction may be waiting to write: it must get the lock and fail, or it never ends
+            // that transaction.
+            writerLock.release();
             closeFileAfterReaders();
         }
     }
 
     private void closeFileAfterReaders() {
         readers.awaitNone();
-        writer.acquire();
+        writerLock.acquire();
         try {
             closeFile();
         } finally {
-            writer.release();
+            writerLock.release();
         }
     }
 }

@@ -7,8 +7,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The deprecated names of the page store's exceptions, kept for programs written for release 0.1.0.
  * The page store throws the types in the package {@code error}. A catch clause for either name must
- * work, so each of those extends the nested class of the same name here. The nested classes extend
- * the new base class, which extends this class.
+ * work, so the old and new types alternate in the hierarchy. For example, the new {@code Corrupted}
+ * extends the old {@code Corrupted} here, which extends the new {@code DatabaseException}, which
+ * extends this class.
  *
  * @deprecated use {@link dev.plinth.pagestore.error.DatabaseException}
  */
@@ -27,13 +28,16 @@ public abstract sealed class DatabaseException extends RuntimeException
         return reason;
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.Corrupted}. */
     public static non-sealed class Corrupted extends dev.plinth.pagestore.error.DatabaseException {
         private final String file;
         private final long page;
 
         public Corrupted(Path file, long page, String finding) {
-            super(file + ": page " + Long.toUnsignedString(page) + ": " + finding, finding, null);
+            super(
+                    file + ": page " + Long.toUnsignedString(page) + ": " + finding,
+                    finding,
+                    /* cause= */ null);
             this.file = file.toString();
             this.page = page;
         }
@@ -49,46 +53,46 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.Invalid}. */
     public static non-sealed class Invalid extends dev.plinth.pagestore.error.DatabaseException {
         public Invalid(Path file, String reason) {
-            super(file + ": " + reason, reason, null);
+            super(file + ": " + reason, reason, /* cause= */ null);
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.VersionMismatch}. */
     public static non-sealed class VersionMismatch
             extends dev.plinth.pagestore.error.DatabaseException {
         public VersionMismatch(Path file) {
-            super(file + ": version mismatch", "version mismatch", null);
+            super(file + ": version mismatch", "version mismatch", /* cause= */ null);
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.ChecksumMismatch}. */
     public static non-sealed class ChecksumMismatch
             extends dev.plinth.pagestore.error.DatabaseException {
         public ChecksumMismatch(Path file) {
-            super(file + ": checksum error", "checksum error", null);
+            super(file + ": checksum error", "checksum error", /* cause= */ null);
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.Inconsistent}. */
     public static non-sealed class Inconsistent
             extends dev.plinth.pagestore.error.DatabaseException {
         public Inconsistent(Path file, String findings) {
-            super(file + ": check fail: " + findings, "check fail: " + findings, null);
+            super(file + ": check fail: " + findings, "check fail: " + findings, /* cause= */ null);
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.LockTimeout}. */
     public static non-sealed class LockTimeout
             extends dev.plinth.pagestore.error.DatabaseException {
         public LockTimeout(Path file) {
-            super(file + ": timeout", "timeout", null);
+            super(file + ": timeout", "timeout", /* cause= */ null);
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.Failed}. */
     public static non-sealed class Failed extends dev.plinth.pagestore.error.DatabaseException {
         public Failed(Path file, String action, IOException cause) {
             super(file + ": " + action + ": " + cause.getMessage(), action, cause);
@@ -99,28 +103,28 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.NotOpen}. */
     public static non-sealed class NotOpen extends dev.plinth.pagestore.error.DatabaseException {
         public NotOpen() {
             super("database not open");
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.ReadOnly}. */
     public static non-sealed class ReadOnly extends dev.plinth.pagestore.error.DatabaseException {
         public ReadOnly() {
             super("database is in read-only mode");
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.Full}. */
     public static non-sealed class Full extends dev.plinth.pagestore.error.DatabaseException {
         public Full() {
             super("database reached maximum size");
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.TransactionClosed}. */
     public static non-sealed class TransactionClosed
             extends dev.plinth.pagestore.error.DatabaseException {
         public TransactionClosed() {
@@ -128,7 +132,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.TransactionNotWritable}. */
     public static non-sealed class TransactionNotWritable
             extends dev.plinth.pagestore.error.DatabaseException {
         public TransactionNotWritable() {
@@ -136,7 +140,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.FreePagesNotLoaded}. */
     public static non-sealed class FreePagesNotLoaded
             extends dev.plinth.pagestore.error.DatabaseException {
         public FreePagesNotLoaded() {
@@ -144,7 +148,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.BucketNotFound}. */
     public static non-sealed class BucketNotFound
             extends dev.plinth.pagestore.error.DatabaseException {
         public BucketNotFound() {
@@ -152,7 +156,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.BucketExists}. */
     public static non-sealed class BucketExists
             extends dev.plinth.pagestore.error.DatabaseException {
         public BucketExists() {
@@ -160,7 +164,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.BucketNameRequired}. */
     public static non-sealed class BucketNameRequired
             extends dev.plinth.pagestore.error.DatabaseException {
         public BucketNameRequired() {
@@ -168,7 +172,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.KeyRequired}. */
     public static non-sealed class KeyRequired
             extends dev.plinth.pagestore.error.DatabaseException {
         public KeyRequired() {
@@ -176,7 +180,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.KeyTooLarge}. */
     public static non-sealed class KeyTooLarge
             extends dev.plinth.pagestore.error.DatabaseException {
         public KeyTooLarge() {
@@ -184,7 +188,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.ValueTooLarge}. */
     public static non-sealed class ValueTooLarge
             extends dev.plinth.pagestore.error.DatabaseException {
         public ValueTooLarge() {
@@ -192,7 +196,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.IncompatibleValue}. */
     public static non-sealed class IncompatibleValue
             extends dev.plinth.pagestore.error.DatabaseException {
         public IncompatibleValue() {
@@ -200,7 +204,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.SameBuckets}. */
     public static non-sealed class SameBuckets
             extends dev.plinth.pagestore.error.DatabaseException {
         public SameBuckets() {
@@ -208,7 +212,7 @@ public abstract sealed class DatabaseException extends RuntimeException
         }
     }
 
-    /** The old name of its subclass. */
+    /** The old name of {@code error.DatabaseException.DifferentDatabases}. */
     public static non-sealed class DifferentDatabases
             extends dev.plinth.pagestore.error.DatabaseException {
         public DifferentDatabases() {

@@ -26,14 +26,15 @@ final class DatabaseOpening {
     private DatabaseOpening() {}
 
     static Database open(Disk disk, Path path, Options options, boolean savesChecksums) {
+        // With checksums, the decision to load the whole file comes later, once they are read.
         PageFile pageFile =
                 PageFile.open(disk, path, savesChecksums ? options.withPopulate(false) : options);
         Meta meta;
         try {
             meta = pageFile.readMetas().active(path);
-            String finding = findingOf(pageFile, meta);
-            if (finding != null) {
-                throw new DatabaseException.Corrupted(path, meta.pageId(), finding);
+            String problem = metaProblem(pageFile, meta);
+            if (problem != null) {
+                throw new DatabaseException.Corrupted(path, meta.pageId(), problem);
             }
             if (!options.readOnly()) {
                 pageFile.makeFoundStateDurable();
@@ -51,23 +52,26 @@ final class DatabaseOpening {
             pageFile.close();
             throw e;
         }
-        long pages = pageFile.fileBytes() / pageFile.pageSize();
-        boolean isCut =
-                !options.readOnly() && Long.compareUnsigned(meta.highWaterMark(), pages) > 0;
-        Meta start = isCut ? meta.withHighWaterMark(pages) : meta;
-        // Computing checksums reads all pages anyway, and nothing vouches for a stored free list.
-        boolean dropsFreelist = savesChecksums && !isCut && meta.isFreelistPersisted();
+        long pagesInFile = pageFile.fileBytes() / pageFile.pageSize();
+        // The high water mark is the number of pages that the state claims to have.
+        boolean isTruncated =
+                !options.readOnly() && Long.compareUnsigned(meta.highWaterMark(), pagesInFile) > 0;
+        Meta initialMeta = isTruncated ? meta.withHighWaterMark(pagesInFile) : meta;
+        // With checksums, ignore a stored list of free pages, which no checksum protects. Finding
+        // them in the trees is cheap, because computing the checksums reads all pages anyway.
+        boolean dropsFreelist = savesChecksums && !isTruncated && meta.isFreelistPersisted();
         if (dropsFreelist) {
-            start = withoutFreelist(meta);
+            initialMeta = withoutFreelist(meta);
         }
-        Database database = new Database(pageFile, start, options, savesChecksums);
+        Database database = new Database(pageFile, initialMeta, options, savesChecksums);
         try {
             if (!options.readOnly() && !savesChecksums) {
-                // After the first commit, nothing could tell any more that a page is damaged.
+                // If the file has saved checksums, compare all pages with them now. The first
+                // commit makes them void, and damage could then no longer be found.
                 database.requireChecksums();
             }
-            if (isCut) {
-                recoverCut(database, meta);
+            if (isTruncated) {
+                recoverTruncated(database, meta);
             } else {
                 database.prepare();
             }
@@ -87,7 +91,7 @@ final class DatabaseOpening {
      *
      * @return what is wrong, or null
      */
-    private static @Nullable String findingOf(PageFile pageFile, Meta meta) {
+    private static @Nullable String metaProblem(PageFile pageFile, Meta meta) {
         if (meta.pageSize() != pageFile.pageSize()) {
             return "page size "
                     + Integer.toUnsignedString(meta.pageSize())
@@ -100,12 +104,12 @@ final class DatabaseOpening {
     }
 
     /**
-     * Repairs a file that is shorter than its state. Earlier versions could truncate the file while
-     * a checkpoint was writing the meta page of a state with a longer file. Only free pages were
-     * cut off, so the state is intact if all pages of its trees exist. The search for free pages
-     * verifies that. A file with a stored free list skips this search, so we reject it.
+     * Repairs a file that is shorter than its state. Earlier versions of Plinth could truncate the
+     * file while a checkpoint was writing the meta page of a state with a longer file. Only free
+     * pages were cut off, so the state is intact if all pages of its trees exist. The search for
+     * free pages verifies that. A file with a stored free list skips this search, so we reject it.
      */
-    private static void recoverCut(Database database, Meta meta) {
+    private static void recoverTruncated(Database database, Meta meta) {
         DatabaseException.Corrupted refusal =
                 new DatabaseException.Corrupted(
                         database.path(), meta.pageId(), "page beyond the end of the file");
@@ -133,7 +137,8 @@ final class DatabaseOpening {
     }
 
     /**
-     * Writes a meta page that matches the opened state, for the next program that opens the file.
+     * Writes a meta page that matches the opened state, by means of an empty commit and a
+     * checkpoint, for the next program that opens the file.
      */
     private static void replaceMeta(Database database) {
         try (WriteTransaction transaction = database.beginWrite()) {

@@ -21,8 +21,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Copies one committed state of a database that is in use to a file or a channel, like bbolt's
  * {@code Tx.WriteTo}. The copy has two meta pages generated for that state, then the file's pages
- * unchanged, including free ones, and optionally a {@link Trailer}. It reads through the open file,
- * so it cannot accidentally copy another file that has taken its name.
+ * unchanged, including free ones, and optionally a {@link Trailer} with the files that are kept
+ * beside the database. It reads through the open file, so it cannot accidentally copy another file
+ * that has taken its name.
  *
  * <p>Page 0 gets the state's transaction id and page 1 the id before it. In the original, an id's
  * parity determines its page. That does not matter here: both pages point to the same state, so the
@@ -36,7 +37,7 @@ final class HotBackup {
     private final Pages pages;
     private final @Nullable Trailer trailer;
 
-    /** Only computed if a page is damaged. */
+    /** The state's free pages, ascending. Null until a page does not match its checksum. */
     private long @Nullable [] freePages;
 
     HotBackup(PageFile pageFile, CommittedState state, @Nullable Trailer trailer) {
@@ -52,18 +53,21 @@ final class HotBackup {
         void write(MemorySegment piece) throws IOException;
     }
 
+    /** The size of the copy without its trailer. */
     long sizeBytes() {
         return meta.highWaterMark() * meta.pageSize();
     }
 
+    /** Passes the copy to the sink, from a byte offset to its end. */
     private void copy(long offset, Sink sink) throws IOException {
         int pageSize = meta.pageSize();
         long end = sizeBytes() + (trailer == null ? 0 : trailer.sizeBytes());
         try (Arena arena = Arena.ofConfined();
                 ScanWindow window = new ScanWindow(pageFile.cache())) {
-            MemorySegment chunk = arena.allocate(Math.max(CHUNK_BYTES, pageSize), 4096);
+            MemorySegment chunk =
+                    arena.allocate(Math.max(CHUNK_BYTES, pageSize), /* byteAlignment= */ 4096);
             for (long at = offset - offset % pageSize; at < end; ) {
-                MemorySegment piece = read(at, chunk, window);
+                MemorySegment piece = readPiece(at, chunk, window);
                 sink.write(piece.asSlice(Math.max(0, offset - at)));
                 at += piece.byteSize();
             }
@@ -71,10 +75,11 @@ final class HotBackup {
     }
 
     /** Puts the next pages of the copy into a buffer, and returns them. */
-    private MemorySegment read(long at, MemorySegment chunk, ScanWindow window) throws IOException {
+    private MemorySegment readPiece(long at, MemorySegment chunk, ScanWindow window)
+            throws IOException {
         long page = at / meta.pageSize();
         if (page < 2) {
-            meta.withTxid(meta.txid() - page).write(chunk, 0, page);
+            meta.withTxid(meta.txid() - page).write(chunk, 0, /* pageId= */ page);
             if (trailer != null) {
                 trailer.marks().write(chunk);
             }
@@ -84,6 +89,7 @@ final class HotBackup {
             return chunk.asSlice(0, trailer.read(chunk, at - sizeBytes()));
         }
         MemorySegment piece = chunk.asSlice(0, Math.min(chunk.byteSize(), sizeBytes() - at));
+        // Read ahead, without filling the page cache.
         window.need(at, piece.byteSize());
         // If the file has been truncated since, the missing pages are free in this state.
         piece.asSlice(pageFile.file().pread(piece, at)).fill((byte) 0);
@@ -99,13 +105,15 @@ final class HotBackup {
         int pageSize = meta.pageSize();
         for (long at = 0; at < piece.byteSize(); at += pageSize) {
             long page = first + at / pageSize;
-            // The writer may just be filling a page that is free in this state.
+            // The writer may just be filling a page that is free in this state. So after a
+            // mismatch, read the page again between two commits.
             if (pageFile.sums().matches(page, piece, at)
                     || pageFile.readIntact(page, piece.asSlice(at, pageSize))) {
                 continue;
             }
             if (freePages == null) {
-                // If the page is in use, this walk fails at it, and can name its keys.
+                // Make the search for free pages validate all pages anew. If the damaged page is in
+                // use, the search then throws an error that names its keys.
                 pageFile.checked().clear();
                 freePages = FreePages.of(meta, pages);
             }
@@ -126,7 +134,7 @@ final class HotBackup {
                         OpenFlag.TRUNCATE)) {
             long[] position = {0};
             copy(
-                    0,
+                    /* offset= */ 0,
                     piece -> {
                         copy.pwrite(piece, position[0]);
                         position[0] += piece.byteSize();

@@ -8,12 +8,12 @@ import java.lang.foreign.MemorySegment;
 
 /**
  * Finds adjacent leaves whose content fits into fewer pages, so that {@link OnlineShrink} can join
- * them. The <em>width</em> of a join is its number of leaves. Reads only committed pages; one
- * thread.
+ * them. The <em>width</em> of a join is its number of leaves. It reads only committed pages, and is
+ * for one thread.
  *
- * <p>A join must save at least one page in {@value #WIDTH_PER_SAVED_PAGE}, or it is not worth the
- * writes. The number of resulting pages is computed with the same rule as {@code tree.Split}. So
- * every join found makes the file smaller, and the search terminates.
+ * <p>A join must save at least one page for every {@value #WIDTH_PER_SAVED_PAGE} leaves, or it is
+ * not worth the writes. The number of resulting pages is computed with the same rule as {@code
+ * tree.Split}. So every join found makes the file smaller, and the search terminates.
  */
 final class LeafJoins {
     /** How many leaves to join at once, to keep each step short. */
@@ -26,9 +26,12 @@ final class LeafJoins {
 
     private final Pages pages;
     private final MemorySegment map;
+
+    /** How many bytes a joined leaf is filled with before the next one begins. */
     private final long thresholdBytes;
 
-    // The result of the join being evaluated: size of the finished leaves, and content of the last.
+    // The leaves that the evaluated join would produce: the pages of the full ones, and the bytes
+    // and keys of the one that is being filled.
     private long finishedPages;
     private long lastBytes;
     private int lastKeys;
@@ -36,7 +39,10 @@ final class LeafJoins {
     /** Receives the joins found. */
     @FunctionalInterface
     interface Found {
-        /** Adjacent leaves in a branch, given by the index of the first one. */
+        /**
+         * Receives one join: {@code count} adjacent children of the branch, from the index {@code
+         * first}.
+         */
         void leaves(int first, int count);
     }
 
@@ -46,7 +52,10 @@ final class LeafJoins {
         this.thresholdBytes = (long) (pages.pageSize() * fillPercent);
     }
 
-    /** Searches the children of a branch. Does nothing if they are branches themselves. */
+    /**
+     * Searches the children of the branch page at the byte offset {@code branch}. Does nothing if
+     * they are branches themselves.
+     */
     void find(long branch, Found found) {
         int count = PageHeader.count(map, branch);
         int first = 0;
@@ -72,7 +81,7 @@ final class LeafJoins {
             if (!PageHeader.isLeaf(map, leaf) || PageHeader.overflow(map, leaf) > 0) {
                 break;
             }
-            take(leaf);
+            addLeaf(leaf);
             long savedNow = width - finishedPages - pagesOf(lastBytes);
             if (savedNow > saved && savedNow * WIDTH_PER_SAVED_PAGE >= width) {
                 saved = savedNow;
@@ -83,7 +92,7 @@ final class LeafJoins {
     }
 
     /** Adds a leaf's elements to the join being evaluated. */
-    private void take(long leaf) {
+    private void addLeaf(long leaf) {
         int count = PageHeader.count(map, leaf);
         for (int i = 0; i < count; i++) {
             long element = LeafPage.element(leaf, i);

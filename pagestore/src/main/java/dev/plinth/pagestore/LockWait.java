@@ -13,7 +13,7 @@ public record LockWait(
         long timeoutNanos, long noticeAfterNanos, Runnable notice, Clock clock, Pause pause) {
     public static final long RETRY_NANOS = dev.plinth.pagestore.options.LockWait.RETRY_NANOS;
 
-    /** Sleeps. */
+    /** Sleeps between two attempts to get the lock. */
     @FunctionalInterface
     public interface Pause extends dev.plinth.pagestore.options.LockWait.Pause {}
 
@@ -30,12 +30,14 @@ public record LockWait(
     }
 
     static LockWait of(dev.plinth.pagestore.options.LockWait wait) {
+        // Keep a pause that already has the old type. Wrap any other one, whose method nanos
+        // sleeps.
         Pause pause = wait.pause() instanceof Pause same ? same : wait.pause()::nanos;
         return new LockWait(
                 wait.timeoutNanos(), wait.noticeAfterNanos(), wait.notice(), wait.clock(), pause);
     }
 
-    /** The same settings in the type that replaces this one. */
+    /** Converts these settings to the type that replaces this one. */
     public dev.plinth.pagestore.options.LockWait current() {
         return new dev.plinth.pagestore.options.LockWait(
                 timeoutNanos, noticeAfterNanos, notice, clock, pause);

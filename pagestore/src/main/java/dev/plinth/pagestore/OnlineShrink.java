@@ -26,12 +26,12 @@ import java.util.List;
  * <p>Pages that readers or the last checkpoint can still see cannot be released. With {@link
  * Durability#AT_CHECKPOINT}, progress therefore requires a checkpoint between steps.
  *
- * <p>A step moves at most {@code pagesMax} pages and their parents. One thread.
+ * <p>A step moves at most {@code pagesMax} pages and their parents. Use an object from one thread.
  */
 public final class OnlineShrink {
     /**
-     * How many pages at the end of the file one search covers, and how many joins it finds at most.
-     * This limits the memory for the queued work.
+     * How many pages at the end of the file one search covers, and how many merges of leaves it
+     * finds at most. This limits the memory for the queued work.
      */
     private static final int SEARCH_PAGES_MAX = 100_000;
 
@@ -50,9 +50,9 @@ public final class OnlineShrink {
     private static final long SLACK_PAGES = 16;
 
     /**
-     * A node of at least this many pages may move to any lower place, even beyond the size that the
-     * file should reach. There may be no free run that long below that size, and one large value
-     * must not keep the file large.
+     * A node of at least this many pages may move to any lower place, even one that is still after
+     * {@link #targetEnd}. There may not be so many adjacent free pages before that, and one large
+     * value must not keep the file large.
      */
     private static final long LONG_RUN_PAGES = 8;
 
@@ -78,6 +78,7 @@ public final class OnlineShrink {
     /**
      * A page to move, or adjacent leaves to merge, identified by their bucket and a key in them.
      *
+     * @param path the names of the nested buckets that lead to their bucket
      * @param leaves how many leaves to merge; 0 for a page to move
      * @param page where the page to move was found; 0 for leaves to merge
      */
@@ -95,7 +96,7 @@ public final class OnlineShrink {
     }
 
     /**
-     * Creates a shrink with other limits.
+     * Creates a shrink with the given limits instead of the defaults.
      *
      * @param searchPagesMax how many pages at the end of the file one search covers
      * @param cutBytesMax how much to truncate at a time
@@ -130,7 +131,7 @@ public final class OnlineShrink {
         @SuppressWarnings("InlineMeSuggester")
         public Step(
                 long movedPages, long trimmedPages, boolean cut, long fileBytes, boolean finished) {
-            this(movedPages, trimmedPages, cut, fileBytes, finished, finished);
+            this(movedPages, trimmedPages, cut, fileBytes, /* endsPass= */ finished, finished);
         }
 
         /** Whether the step moved pages or made the database or its file smaller. */
@@ -156,13 +157,15 @@ public final class OnlineShrink {
      * file.
      */
     public Step step(int pagesMax) {
-        database.commits().shrinking(true); // so that commits avoid growth
+        database.commits()
+                .setShrinking(true); // commits now use free pages instead of growing the file
         search();
         isSearched = false;
         boolean finished = candidates.isEmpty() && isLastPart;
         long moved = 0;
         long trimmed;
         try (WriteTransaction transaction = database.beginWrite()) {
+            // Give up the free pages at the end, and make this commit use the lowest free pages.
             trimmed = transaction.trimAndPreferLowest();
             int attempts = pagesMax * ATTEMPTS_PER_PAGE;
             while (moved < pagesMax && attempts-- > 0 && !candidates.isEmpty()) {
@@ -177,9 +180,14 @@ public final class OnlineShrink {
         }
         boolean cut = truncate();
         boolean isDone = finished && trimmed == 0 && !cut;
-        database.commits().shrinking(!isDone);
+        database.commits().setShrinking(!isDone);
         return new Step(
-                moved, trimmed, cut, database.pageFile().fileBytes(), candidates.isEmpty(), isDone);
+                moved,
+                trimmed,
+                cut,
+                database.pageFile().fileBytes(),
+                /* endsPass= */ candidates.isEmpty(),
+                isDone);
     }
 
     /**
@@ -192,7 +200,7 @@ public final class OnlineShrink {
 
     /**
      * Total duration of the syncs in all steps so far, during which other commits had to wait. Any
-     * thread.
+     * thread may call this.
      */
     public long syncNanos() {
         return syncNanos;
@@ -212,6 +220,7 @@ public final class OnlineShrink {
             bucket.setFillPercent(FILL_PERCENT);
             return rearrangement.join(candidate.key, candidate.leaves, transaction.pageSink());
         }
+        // The lambda says whether a node of so many pages has room at a lower place.
         return rearrangement.relocate(
                 candidate.key,
                 targetEnd,
@@ -236,7 +245,11 @@ public final class OnlineShrink {
             targetEnd = Math.max(wantedEnd, end - searchPagesMax);
             isLastPart = targetEnd == wantedEnd;
             new Search(transaction.pages())
-                    .tree(List.of(), transaction.state().meta().root(), new byte[0], 0);
+                    .searchTree(
+                            List.of(),
+                            transaction.state().meta().root(),
+                            new byte[0],
+                            /* depth= */ 0);
         }
     }
 
@@ -256,7 +269,11 @@ public final class OnlineShrink {
             this.joins = new LeafJoins(pages, FILL_PERCENT);
         }
 
-        void tree(List<byte[]> path, long page, byte[] key, int depth) {
+        /**
+         * Adds the candidates in the subtree at a page. A search for {@code key} leads to that
+         * page.
+         */
+        void searchTree(List<byte[]> path, long page, byte[] key, int depth) {
             if (depth > Pages.PATH_MAX) {
                 throw pages.corrupted(page, "tree too deep: a cycle of pages");
             }
@@ -264,24 +281,24 @@ public final class OnlineShrink {
             boolean leaf = PageHeader.isLeaf(map, offset);
             int count = PageHeader.count(map, offset);
             if (page >= targetEnd) {
-                candidates.add(new Candidate(path, key, 0, page));
+                candidates.add(new Candidate(path, key, /* leaves= */ 0, page));
             }
             if (!leaf && joinsFound < searchPagesMax) {
-                joins.find(offset, (first, leaves) -> join(path, offset, first, leaves));
+                joins.find(offset, (first, leaves) -> addJoin(path, offset, first, leaves));
             }
             for (int i = 0; i < count; i++) {
                 if (leaf) {
-                    bucket(path, page, LeafPage.element(offset, i), depth);
+                    searchNestedBucket(path, page, LeafPage.element(offset, i), depth);
                 } else {
                     long child = BranchPage.child(map, BranchPage.element(offset, i));
-                    tree(path, child, childKey(offset, i), depth + 1);
+                    searchTree(path, child, childKey(offset, i), depth + 1);
                 }
             }
         }
 
-        private void join(List<byte[]> path, long branch, int first, int leaves) {
+        private void addJoin(List<byte[]> path, long branch, int first, int leaves) {
             joinsFound++;
-            candidates.add(new Candidate(path, childKey(branch, first), leaves, 0));
+            candidates.add(new Candidate(path, childKey(branch, first), leaves, /* page= */ 0));
         }
 
         private byte[] childKey(long branch, int index) {
@@ -290,7 +307,7 @@ public final class OnlineShrink {
                     map, BranchPage.keyOffset(map, element), BranchPage.keySize(map, element));
         }
 
-        private void bucket(List<byte[]> path, long page, long element, int depth) {
+        private void searchNestedBucket(List<byte[]> path, long page, long element, int depth) {
             if (!LeafPage.isBucket(map, element)) {
                 return;
             }
@@ -305,7 +322,7 @@ public final class OnlineShrink {
                                 map,
                                 LeafPage.keyOffset(map, element),
                                 LeafPage.keySize(map, element)));
-                tree(inner, root, new byte[0], depth + 1);
+                searchTree(inner, root, new byte[0], depth + 1);
             }
         }
     }

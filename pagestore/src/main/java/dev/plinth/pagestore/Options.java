@@ -2,9 +2,9 @@ package dev.plinth.pagestore;
 
 /**
  * How to open a database. This record remains for programs written for release 0.1.0, and converts
- * to its successor with {@link #current}. A wildcard import of this package selects this class, so
- * either import the new one by name, or use {@link Database#open(java.nio.file.Path,
- * java.util.function.UnaryOperator)}, which needs no import.
+ * to its successor with {@link #current}. The successor documents the settings. A wildcard import
+ * of this package selects this class, so either import the new one by name, or use {@link
+ * Database#open(java.nio.file.Path, java.util.function.UnaryOperator)}, which needs no import.
  *
  * @deprecated use {@link dev.plinth.pagestore.options.Options}
  */
@@ -120,7 +120,7 @@ public record Options(
         return of(current().withLockWait(value.current()));
     }
 
-    /** The same settings in this type. */
+    /** Converts options of the new type to this deprecated one. */
     public static Options of(dev.plinth.pagestore.options.Options options) {
         return new Options(
                 options.pageSize(),
@@ -141,7 +141,7 @@ public record Options(
                 LockWait.of(options.lockWait()));
     }
 
-    /** The same settings in the type that replaces this one. */
+    /** Converts these options to the type that replaces this one. */
     public dev.plinth.pagestore.options.Options current() {
         return new dev.plinth.pagestore.options.Options(
                 pageSize,

@@ -24,19 +24,20 @@ import org.jspecify.annotations.Nullable;
  * Re-reads a database in small steps from the device while it is in use, to find damaged pages
  * before someone needs them.
  *
- * <p>A <em>pass</em> checks all pages once, in small steps called <em>turns</em>. A turn pins the
- * durable state, whose pages are on the device and do not change. It reads the pages of its trees
- * with direct I/O, because the page cache would hide what the disk has lost. It checks each page
- * with the same rules as the first access through the mapping, and its keys against the parent's.
- * Between turns nothing is protected, so the scrub does not make the file grow. The next turn
- * continues at the key where the last one stopped, in whatever state is durable then.
+ * <p>A <em>pass</em> checks all pages once, in small steps called <em>turns</em>. A turn reads the
+ * durable state (the last checkpoint), whose pages are on the device and do not change. It reads
+ * the pages of its trees with direct I/O, because the page cache would hide what the disk has lost.
+ * It checks each page with the same rules as the first access through the mapping, and its keys
+ * against the parent's. Between turns nothing is protected, so the scrub does not make the file
+ * grow. The next turn continues at the key where the last one stopped, in whatever state is durable
+ * then.
  *
  * <p><b>What it cannot detect:</b> in a database without checksums, a changed value goes unnoticed
  * unless the device reports an error. If the file system does not support direct I/O, the scrub
  * reads the page cache.
  *
  * <p>A turn reads the path from the root once, then the requested bytes, and at most 256 KiB more
- * or one page with its overflow pages. One thread.
+ * or one page with its overflow pages. Use an object from one thread.
  */
 public final class PageScrub {
     private static final List<byte[]> START = List.of();
@@ -79,24 +80,30 @@ public final class PageScrub {
                 RunReader reader = new RunReader(file, pinned.state().pages())) {
             if (!isTheDatabase(file)) {
                 // Another file now has this name. Its owner is responsible for scrubbing it.
-                return new Turn(0, false);
+                return new Turn(/* readBytes= */ 0, /* isComplete= */ false);
             }
             Walk walk = new Walk(pinned.state().pages(), reader, bytesMax);
             long root = pinned.state().meta().root();
             List<byte[]> resume = position;
-            position = START;
-            boolean isComplete = walk.tree(root, 1, START, resume, Bounds.NONE, 0);
+            position = START; // stays so if the walk throws
+            boolean isComplete =
+                    walk.checkTree(
+                            root, /* readAhead= */ 1, START, resume, Bounds.NONE, /* depth= */ 0);
             position = walk.end;
             return new Turn(reader.readBytes(), isComplete);
         }
     }
 
+    /** Opens the file once more, with direct I/O if single pages can be read that way. */
     private DiskFile open() throws IOException {
+        // The alignment is 0 if the file has no direct I/O, and negative if the kernel does not
+        // tell.
         int alignment = database.pageFile().file().status().directAlignment();
         if (alignment != 0 && (alignment < 0 || database.pageSize() % alignment == 0)) {
             try {
-                DiskFile direct = disk.open(database.path(), 0, OpenFlag.READ, OpenFlag.DIRECT);
-                if (alignment > 0 || takesPages(direct)) {
+                DiskFile direct =
+                        disk.open(database.path(), /* mode= */ 0, OpenFlag.READ, OpenFlag.DIRECT);
+                if (alignment > 0 || canReadSinglePages(direct)) {
                     return direct;
                 }
                 direct.close();
@@ -106,14 +113,14 @@ public final class PageScrub {
                 }
             }
         }
-        return disk.open(database.path(), 0, OpenFlag.READ);
+        return disk.open(database.path(), /* mode= */ 0, OpenFlag.READ);
     }
 
     /**
-     * Whether direct reads of single pages work. Tries the second page, whose alignment is as bad
-     * as that of any other.
+     * Whether direct reads of single pages work. It tries the second page, whose offset is a
+     * multiple of the page size but of nothing larger.
      */
-    private boolean takesPages(DiskFile direct) throws IOException {
+    private boolean canReadSinglePages(DiskFile direct) throws IOException {
         int pageSize = database.pageSize();
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment pages = arena.allocate(2L * pageSize, 2L * pageSize);
@@ -139,7 +146,7 @@ public final class PageScrub {
     private record Bounds(byte @Nullable [] low, byte @Nullable [] high) {
         static final Bounds NONE = new Bounds(null, null);
 
-        boolean admit(byte[] first, byte[] last) {
+        boolean contains(byte[] first, byte[] last) {
             return (low == null || Arrays.compareUnsigned(first, low) >= 0)
                     && (high == null || Arrays.compareUnsigned(last, high) < 0);
         }
@@ -172,14 +179,14 @@ public final class PageScrub {
         /**
          * Checks a subtree and its nested buckets.
          *
-         * @param ahead how many pages to read together, beginning with the first one
+         * @param readAhead how many pages to read together, beginning with the first one
          * @param path keys of the enclosing buckets
          * @param resume where the last turn stopped, relative to this subtree; empty for its start
          * @return false if the turn is over
          */
-        boolean tree(
+        boolean checkTree(
                 long page,
-                long ahead,
+                long readAhead,
                 List<byte[]> path,
                 List<byte[]> resume,
                 Bounds bounds,
@@ -188,11 +195,12 @@ public final class PageScrub {
             if (depth > Pages.PATH_MAX) {
                 throw pages.corrupted(page, "tree too deep: a cycle of pages");
             }
-            reader.load(page, ahead);
+            reader.load(page, readAhead);
             MemorySegment bytes = reader.bytes();
             long offset = reader.offset();
             int count = PageHeader.count(bytes, offset);
             boolean isLeaf = PageHeader.isLeaf(bytes, offset);
+            // Of a leaf, only the first and the last key are compared with the bounds.
             byte[][] keys = new byte[isLeaf ? Math.min(count, 2) : count][];
             if (isLeaf) {
                 if (count > 0) {
@@ -204,16 +212,17 @@ public final class PageScrub {
                     keys[i] = branchKey(bytes, offset, i);
                 }
             }
-            if (count > 0 && !bounds.admit(keys[0], keys[keys.length - 1])) {
+            if (count > 0 && !bounds.contains(keys[0], keys[keys.length - 1])) {
                 throw pages.corrupted(page, "keys outside the range given by its parent");
             }
             return isLeaf
-                    ? buckets(nested(page, bytes, offset, count), path, resume, depth)
-                            && goesOn(path, bounds.high)
-                    : children(children(bytes, offset, count), keys, path, resume, bounds, depth);
+                    ? checkBuckets(nestedBuckets(page, bytes, offset, count), path, resume, depth)
+                            && continueOrStopAt(path, bounds.high)
+                    : checkChildren(
+                            childPages(bytes, offset, count), keys, path, resume, bounds, depth);
         }
 
-        private boolean children(
+        private boolean checkChildren(
                 long[] children,
                 byte[][] keys,
                 List<byte[]> path,
@@ -229,7 +238,13 @@ public final class PageScrub {
                         new Bounds(
                                 i == 0 ? bounds.low : keys[i], isLast ? bounds.high : keys[i + 1]);
                 if (!inner.isBelow(resume)
-                        && !tree(children[i], ahead(children, i), path, resume, inner, depth + 1)) {
+                        && !checkTree(
+                                children[i],
+                                pagesToReadAhead(children, i),
+                                path,
+                                resume,
+                                inner,
+                                depth + 1)) {
                     return false;
                 }
             }
@@ -237,7 +252,7 @@ public final class PageScrub {
         }
 
         /** How many pages, beginning with this child, are close enough together to read at once. */
-        private long ahead(long[] children, int from) {
+        private long pagesToReadAhead(long[] children, int from) {
             long last = children[from];
             for (int i = from + 1; i < children.length; i++) {
                 if (children[i] <= last || children[i] - children[from] >= reader.windowPages()) {
@@ -248,10 +263,10 @@ public final class PageScrub {
             return last - children[from] + 1;
         }
 
-        private boolean buckets(
-                List<NestedBucket> nested, List<byte[]> path, List<byte[]> resume, int depth)
+        private boolean checkBuckets(
+                List<NestedBucket> nestedBuckets, List<byte[]> path, List<byte[]> resume, int depth)
                 throws IOException {
-            for (NestedBucket bucket : nested) {
+            for (NestedBucket bucket : nestedBuckets) {
                 int order =
                         resume.isEmpty()
                                 ? 1
@@ -262,24 +277,34 @@ public final class PageScrub {
                 List<byte[]> inside = order == 0 ? resume.subList(1, resume.size()) : START;
                 // The smallest key after this one has one more byte, which is 0.
                 byte[] next = Arrays.copyOf(bucket.key, bucket.key.length + 1);
-                if (!tree(bucket.root, 1, with(path, bucket.key), inside, Bounds.NONE, depth + 1)
-                        || !goesOn(path, next)) {
+                if (!checkTree(
+                                bucket.root,
+                                /* readAhead= */ 1,
+                                appended(path, bucket.key),
+                                inside,
+                                Bounds.NONE,
+                                depth + 1)
+                        || !continueOrStopAt(path, next)) {
                     return false;
                 }
             }
             return true;
         }
 
-        /** Ends the turn before a key if enough was read. Never stops at the end of a tree. */
-        private boolean goesOn(List<byte[]> path, byte @Nullable [] next) {
+        /**
+         * Returns true if the turn goes on. If enough was read, it records {@code next} as the key
+         * to resume at, and returns false. It never stops at the end of a tree, where {@code next}
+         * is null.
+         */
+        private boolean continueOrStopAt(List<byte[]> path, byte @Nullable [] next) {
             if (next == null || reader.readBytes() < bytesMax) {
                 return true;
             }
-            end = with(path, next);
+            end = appended(path, next);
             return false;
         }
 
-        private static List<byte[]> with(List<byte[]> path, byte[] key) {
+        private static List<byte[]> appended(List<byte[]> path, byte[] key) {
             List<byte[]> longer = new ArrayList<>(path);
             longer.add(key);
             return longer;
@@ -299,7 +324,7 @@ public final class PageScrub {
                     BranchPage.keySize(bytes, element));
         }
 
-        private static long[] children(MemorySegment bytes, long offset, int count) {
+        private static long[] childPages(MemorySegment bytes, long offset, int count) {
             long[] children = new long[count];
             for (int i = 0; i < count; i++) {
                 children[i] = BranchPage.child(bytes, BranchPage.element(offset, i));
@@ -307,8 +332,13 @@ public final class PageScrub {
             return children;
         }
 
-        private List<NestedBucket> nested(long page, MemorySegment bytes, long offset, int count) {
-            List<NestedBucket> nested = new ArrayList<>();
+        /**
+         * Returns the buckets in a leaf that have pages of their own, and checks those stored
+         * inline.
+         */
+        private List<NestedBucket> nestedBuckets(
+                long page, MemorySegment bytes, long offset, int count) {
+            List<NestedBucket> nestedBuckets = new ArrayList<>();
             for (int i = 0; i < count; i++) {
                 long element = LeafPage.element(offset, i);
                 if (!LeafPage.isBucket(bytes, element)) {
@@ -321,7 +351,7 @@ public final class PageScrub {
                 }
                 long root = BucketHeader.root(bytes, value);
                 if (root != 0) {
-                    nested.add(new NestedBucket(leafKey(bytes, offset, i), root));
+                    nestedBuckets.add(new NestedBucket(leafKey(bytes, offset, i), root));
                 } else {
                     pages.rules()
                             .requireInline(
@@ -331,7 +361,7 @@ public final class PageScrub {
                                     page);
                 }
             }
-            return nested;
+            return nestedBuckets;
         }
     }
 }

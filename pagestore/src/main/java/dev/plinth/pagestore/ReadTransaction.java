@@ -44,10 +44,20 @@ public final class ReadTransaction extends Transaction {
     }
 
     private final CommittedState state;
+
+    /**
+     * This transaction's place in the {@link ReaderRegistry}, which keeps its pages from being
+     * reused.
+     */
     private final int slot;
+
+    /** The thread that will end this transaction; null if that is not known. */
     private final @Nullable Thread owner;
 
-    /** Null until the first slice, so that most transactions end without taking its lock. */
+    /**
+     * Makes the slices that callers get for keys and values. It is null until the first slice, so
+     * that most transactions end without locking and closing it.
+     */
     private volatile @Nullable TransactionMemory memory;
 
     /**
@@ -83,11 +93,12 @@ public final class ReadTransaction extends Transaction {
         requireOpen();
         Meta meta = state.meta();
         return new Bucket(
-                this, BucketTree.at(state.pages(), null, meta.root(), meta.rootSequence()));
+                this,
+                BucketTree.at(state.pages(), /* space= */ null, meta.root(), meta.rootSequence()));
     }
 
     /**
-     * Checks the whole state or a part of it. An intact file has no findings.
+     * Checks the consistency of this version, or of a part of it. An intact file has no findings.
      *
      * @param findings receives each finding, in the order of the check
      */
@@ -120,7 +131,7 @@ public final class ReadTransaction extends Transaction {
         long offset = id * pages.pageSize();
         if (free && offset >= database.pageFile().fileBytes()) {
             // The file has been truncated since, so the mapping must not be accessed there.
-            return new PageInfo(id, "free", 0, 0);
+            return new PageInfo(id, "free", /* count= */ 0, /* overflow= */ 0);
         }
         return new PageInfo(
                 id,
@@ -131,7 +142,7 @@ public final class ReadTransaction extends Transaction {
 
     /**
      * Writes this version as a database file of {@link #sizeBytes} bytes: two meta pages generated
-     * for it, then all pages below the high water mark unchanged.
+     * for it, then all its other pages unchanged.
      *
      * @throws IOException if writing to the channel or reading the file fails
      * @throws DatabaseException.Corrupted before it would write a page that does not match its
@@ -139,7 +150,7 @@ public final class ReadTransaction extends Transaction {
      */
     public void writeTo(WritableByteChannel channel) throws IOException {
         requireOpen();
-        backup().writeTo(channel, 0);
+        backup().writeTo(channel, /* offset= */ 0);
     }
 
     /** Writes this version to a file, replacing its content. Durable on return. */
@@ -149,7 +160,7 @@ public final class ReadTransaction extends Transaction {
     }
 
     private HotBackup backup() {
-        return new HotBackup(database.pageFile(), state, null);
+        return new HotBackup(database.pageFile(), state, /* trailer= */ null);
     }
 
     @Override
@@ -168,7 +179,8 @@ public final class ReadTransaction extends Transaction {
             TransactionMemory created = new TransactionMemory(state.mapping(), owner);
             known = MEMORY.compareAndSet(this, null, created) ? created : memory;
         }
-        // If another thread has ended the transaction without seeing the memory, we see that here.
+        // Another thread may have ended the transaction before the field was set, and so left the
+        // memory open. The volatile read of "open" detects that.
         if (known == null || !(boolean) OPEN.getVolatile(this)) {
             throw new DatabaseException.TransactionClosed();
         }

@@ -39,11 +39,16 @@ final class ReaderRegistry {
      */
     private static final int STRIDE = 16;
 
-    /** The long after a slot counts the transactions that have begun in it. */
-    private static final int STARTS = 1;
+    /**
+     * A slot's first long has the id of its state. The long at this offset counts the transactions
+     * that have begun in it.
+     */
+    private static final int STARTS_OFFSET = 1;
 
-    /** The next long is the id of the thread that has begun the slot's transaction, or 0. */
-    private static final int BEGUN_BY = 2;
+    /**
+     * The long at this offset is the id of the thread that has begun the slot's transaction, or 0.
+     */
+    private static final int BEGUN_BY_OFFSET = 2;
 
     private static final long FREE = -1;
 
@@ -62,11 +67,12 @@ final class ReaderRegistry {
     }
 
     /**
-     * Claims a slot for a reader of state {@code txid}. The caller must confirm it as described
-     * above.
+     * Claims a slot for a reader of state {@code txid}. The caller must then read the published
+     * state again, and {@link #set} the slot if that has changed.
      */
     int claim(long txid) {
         Check.that(txid >= 0, "a reader of transaction %d", txid);
+        // The factor 7 gives threads with consecutive ids distant slots. The mask clears the sign.
         int spread = (int) Thread.currentThread().threadId() * 7 & Integer.MAX_VALUE;
         while (true) {
             long[][] current = chunks;
@@ -99,18 +105,21 @@ final class ReaderRegistry {
         SLOT.setVolatile(chunks[slot / SLOTS_PER_CHUNK], slot % SLOTS_PER_CHUNK * STRIDE, txid);
     }
 
-    /** Records a transaction. Only the thread that has claimed the slot may call this. */
+    /**
+     * Counts a new transaction in a slot, and notes that this thread has begun it. Only the thread
+     * that has claimed the slot may call this.
+     */
     void begin(int slot) {
         long[] chunk = chunks[slot / SLOTS_PER_CHUNK];
         int index = slot % SLOTS_PER_CHUNK * STRIDE;
-        SLOT.setOpaque(chunk, index + STARTS, chunk[index + STARTS] + 1);
-        SLOT.setOpaque(chunk, index + BEGUN_BY, Thread.currentThread().threadId());
+        SLOT.setOpaque(chunk, index + STARTS_OFFSET, chunk[index + STARTS_OFFSET] + 1);
+        SLOT.setOpaque(chunk, index + BEGUN_BY_OFFSET, Thread.currentThread().threadId());
     }
 
     /** Makes a claimed slot belong to no thread. */
     void disown(int slot) {
         long[] chunk = chunks[slot / SLOTS_PER_CHUNK];
-        SLOT.setOpaque(chunk, slot % SLOTS_PER_CHUNK * STRIDE + BEGUN_BY, 0L);
+        SLOT.setOpaque(chunk, slot % SLOTS_PER_CHUNK * STRIDE + BEGUN_BY_OFFSET, 0L);
     }
 
     /** Frees a slot. If the writer sees that late, it only reuses some pages later. */
@@ -137,7 +146,7 @@ final class ReaderRegistry {
         long thread = Thread.currentThread().threadId();
         for (long[] chunk : chunks) {
             for (int index = 0; index < chunk.length; index += STRIDE) {
-                if ((long) SLOT.getOpaque(chunk, index + BEGUN_BY) == thread) {
+                if ((long) SLOT.getOpaque(chunk, index + BEGUN_BY_OFFSET) == thread) {
                     return true;
                 }
             }
@@ -150,15 +159,15 @@ final class ReaderRegistry {
         long sum = 0;
         for (long[] chunk : chunks) {
             for (int index = 0; index < chunk.length; index += STRIDE) {
-                sum += (long) SLOT.getOpaque(chunk, index + STARTS);
+                sum += (long) SLOT.getOpaque(chunk, index + STARTS_OFFSET);
             }
         }
         return sum;
     }
 
     /**
-     * The states being read, in ascending order. A state with several readers appears several
-     * times.
+     * The ids of the states being read, in ascending order. A state with several readers appears
+     * several times.
      */
     long[] snapshots() {
         long[] found = new long[SLOTS_PER_CHUNK];
@@ -180,11 +189,12 @@ final class ReaderRegistry {
     }
 
     /**
-     * Like {@link #snapshots()}, but also complete while readers can begin on the durable state,
-     * which is older than the newest one. The durable state has a slot of its own until a
-     * checkpoint replaces it. A single scan could pass a new reader's slot before it is claimed,
-     * and reach the durable state's slot after it is released, and so miss both. So the scan starts
-     * over if the durable state has changed meanwhile.
+     * Returns the ids of the states being read, as {@link #snapshots()} does. It also misses no
+     * reader that begins on the <em>durable state</em>, which is that of the last checkpoint and
+     * older than the newest one. The durable state has a slot of its own until a checkpoint
+     * replaces it. A single scan could pass a new reader's slot before it is claimed, and reach the
+     * durable state's slot after it is released, and so miss both. So the scan starts over if the
+     * durable state has changed meanwhile.
      *
      * @param durable returns a token for the durable state, which each checkpoint replaces
      */

@@ -12,13 +12,13 @@ import java.lang.foreign.MemorySegment;
 /**
  * Reads runs of pages for {@link PageScrub} and validates them. It reads from the file into its own
  * buffer, bypassing the mapping. A run is a page with the overflow pages that continue it. If the
- * caller needs the following pages next, they are read at the same time. The state must be
- * protected by a read transaction.
+ * caller needs the following pages next, they are read at the same time. The caller must keep a
+ * read transaction open, so that the pages do not change.
  *
  * <p>A run that is too long for the buffer is a single huge value. It is read in pieces, to make
  * sure that the device can read it, and its structure is checked in the mapping.
  *
- * <p>One thread. A run is valid until the next {@link #load}.
+ * <p>Use an object from one thread. A run is valid until the next {@link #load}.
  */
 final class RunReader implements AutoCloseable {
     /** How many bytes to read at a time. */
@@ -32,11 +32,17 @@ final class RunReader implements AutoCloseable {
     private final PageRules rules;
     private final int pageSize;
 
-    /** Direct reads are only used if their alignment divides the page size. */
+    /**
+     * The alignment of {@link #window}. It suffices for direct I/O, which the caller only uses if
+     * the required alignment divides the page size.
+     */
     private final int alignment;
 
     private Arena arena = Arena.ofConfined();
+
+    /** The buffer. It holds {@link #pageCount} pages, beginning with {@link #firstPage}. */
     private MemorySegment window;
+
     private long firstPage;
     private long pageCount;
     private long readBytes;
@@ -107,6 +113,9 @@ final class RunReader implements AutoCloseable {
         }
     }
 
+    /**
+     * Reads a huge run piece by piece and keeps nothing, only to see that the device can read it.
+     */
     private void readThrough(long page, long length) throws IOException {
         for (long done = 0; done < length; done += pageCount) {
             fetch(page + done, Math.min(windowPages(), length - done));

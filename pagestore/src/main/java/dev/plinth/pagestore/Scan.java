@@ -6,7 +6,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Creates the cursors for one pass through a large part of a database, which may span any number of
  * transactions. If the database {@linkplain Database#limitCache does not fit into the memory}, its
- * cursors read ahead, and do not evict the pages that other readers use. One thread at a time.
+ * cursors read ahead, and do not evict the pages that other readers use. Only one thread at a time
+ * may use it.
  */
 public final class Scan implements AutoCloseable {
     private @Nullable ScanWindow window;
@@ -14,12 +15,12 @@ public final class Scan implements AutoCloseable {
     /** Creates a scan. All its cursors must belong to one database. */
     public Scan() {}
 
-    /** Like {@link Bucket#cursor()}. */
+    /** Creates a cursor for this scan, which has no position yet. */
     public Cursor cursor(Bucket bucket) {
-        return new Cursor(bucket, windowFor(bucket), null);
+        return new Cursor(bucket, windowFor(bucket), /* used= */ null);
     }
 
-    /** Like {@link Bucket#cursor(UsedPages)}. */
+    /** Creates a cursor for this scan that adds each page that it enters to {@code used}. */
     public Cursor cursor(Bucket bucket, UsedPages used) {
         return new Cursor(bucket, windowFor(bucket), used);
     }
@@ -33,8 +34,8 @@ public final class Scan implements AutoCloseable {
     }
 
     /**
-     * Frees the last pages that only this scan has needed. That is optional, and the database must
-     * still be open.
+     * Drops the remaining pages that this scan has loaded from the page cache. Calling it is
+     * optional. The database must still be open.
      */
     @Override
     public void close() {

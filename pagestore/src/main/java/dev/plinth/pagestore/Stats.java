@@ -5,13 +5,14 @@ package dev.plinth.pagestore;
  * of the last write transaction.
  *
  * @param pageSize page size in bytes
- * @param sizeBytes number of pages below the high water mark, times the page size
+ * @param sizeBytes the size of all pages of the database, including free ones. The file may be
+ *     longer
  * @param freePages pages that can be reused now
  * @param pendingPages pages that can be reused once readers or a checkpoint allow it
  * @param freelistBytes size of the list of free pages when stored
  * @param openReadTransactions number of open read transactions
- * @param oldestReader id of the state that the oldest open read transaction sees; the current one
- *     if there is none
+ * @param oldestReader the transaction id of the oldest version that a read transaction sees or the
+ *     last checkpoint has made durable; that of the current version if there is neither
  * @param startedReadTransactions number of read transactions since the start
  * @param writes totals of all write transactions
  */

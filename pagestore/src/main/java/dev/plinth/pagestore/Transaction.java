@@ -4,7 +4,10 @@ import dev.plinth.pagestore.error.DatabaseException;
 import dev.plinth.pagestore.file.Pages;
 import org.jspecify.annotations.Nullable;
 
-/** The common part of read and write transactions. */
+/**
+ * The common part of read and write transactions. Each works on one <em>state</em>, which is the
+ * version of the database that one commit creates.
+ */
 public abstract sealed class Transaction implements AutoCloseable
         permits ReadTransaction, WriteTransaction {
     final Database database;
@@ -16,9 +19,7 @@ public abstract sealed class Transaction implements AutoCloseable
     /** The id of the state being read or, in a write transaction, being created. */
     public abstract long id();
 
-    /**
-     * Size of the state in bytes: number of pages below the high water mark, times the page size.
-     */
+    /** Size of the state in bytes: all its pages, including free ones. The file may be longer. */
     public abstract long sizeBytes();
 
     /** Whether the transaction can still be used. */
@@ -41,6 +42,7 @@ public abstract sealed class Transaction implements AutoCloseable
     @Override
     public abstract void close();
 
+    /** Makes the slices of the file that become invalid when this transaction ends. */
     abstract TransactionMemory memory();
 
     /** The committed pages that the transaction reads. */

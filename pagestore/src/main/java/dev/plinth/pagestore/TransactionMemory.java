@@ -8,9 +8,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Gives a transaction's caller keys and values as slices of the mapped file. They become invalid
- * when the transaction ends: using one later throws {@link IllegalStateException}. The underlying
- * scope is only created for the first slice, so transactions that use nothing but views do not pay
- * for it.
+ * when the transaction ends: using one later throws {@link IllegalStateException}. An {@link
+ * Arena}, the <em>scope</em>, enforces that. It is only created for the first slice, so
+ * transactions that read only through a {@link ByteView} do not pay for it.
  */
 final class TransactionMemory {
     private final Mapping mapping;
@@ -33,10 +33,13 @@ final class TransactionMemory {
 
     MemorySegment slice(long offset, long length) {
         MemorySegment known = bytes;
-        return (known != null ? known : bytes()).asSlice(offset, length);
+        return (known != null ? known : openScope()).asSlice(offset, length);
     }
 
-    private synchronized MemorySegment bytes() {
+    /**
+     * Creates the scope unless it exists, and returns the whole mapping as a segment of that scope.
+     */
+    private synchronized MemorySegment openScope() {
         if (closed) {
             throw new DatabaseException.TransactionClosed();
         }

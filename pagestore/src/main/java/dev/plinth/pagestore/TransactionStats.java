@@ -8,15 +8,15 @@ import dev.plinth.pagestore.tree.TreeCounters;
  * @param pages number of pages allocated
  * @param pageBytes size of these pages
  * @param cursors number of cursors created
- * @param nodes number of pages loaded for modification
+ * @param nodes number of pages loaded for modification, each as a <em>node</em> in memory
  * @param rebalances number of nodes examined after deletions
- * @param rebalanceNanos time spent on that
+ * @param rebalanceNanos time spent on those rebalances
  * @param splits number of additional pieces created by splitting nodes
  * @param spills number of nodes written
  * @param spillNanos time spent building the pages
  * @param writes number of write calls, including the meta page
  * @param writeNanos time spent extending the file, writing and syncing
- * @param syncNanos the part of it spent in the two syncs
+ * @param syncNanos the part of {@code writeNanos} spent syncing the pages and the meta page
  */
 public record TransactionStats(
         long pages,

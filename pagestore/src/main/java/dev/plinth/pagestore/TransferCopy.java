@@ -7,10 +7,10 @@ import java.nio.channels.WritableByteChannel;
 
 /**
  * A copy of a database's durable state for another machine, such as the snapshot that a leader
- * sends to a follower. The state stays pinned until the copy is closed. The copy is one file that
- * bbolt can open. After its last page, it carries the state's checksums and the caller's
- * {@linkplain Database#sideFile side file}, which {@link Database#openWithChecksums} unpacks. One
- * thread at a time.
+ * sends to a follower. The state is that of the last checkpoint, and its pages are not reused until
+ * the copy is closed. The copy is one file that bbolt can open. After its last page, it carries the
+ * state's checksums and the caller's {@linkplain Database#sideFile side file}, which {@link
+ * Database#openWithChecksums} unpacks. Only one thread at a time may use it.
  */
 public final class TransferCopy implements AutoCloseable {
     private final ReadTransaction transaction;
@@ -21,7 +21,7 @@ public final class TransferCopy implements AutoCloseable {
         this.trailer = trailer;
     }
 
-    /** Reads the state, until this copy is closed. */
+    /** A transaction that reads the copied state. Closing this copy ends it. */
     public ReadTransaction transaction() {
         return transaction;
     }

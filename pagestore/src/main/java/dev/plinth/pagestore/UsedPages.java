@@ -9,13 +9,14 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pages that a reader has used, so that it can check them once it has copied their bytes.
+ * The pages that a reader has used, so that it can verify their checksums once it has copied their
+ * bytes.
  *
  * <p>A check before the copy is not enough: at any moment, the kernel may evict a page and load it
  * from the device again. So read, copy, call {@link #recheck}, and only then pass the copy on.
  *
- * <p>One thread at a time, and one transaction. Does nothing if the database has no checksums.
- * Needs eight bytes per leaf.
+ * <p>An object serves one transaction, and one thread at a time. It does nothing if the database
+ * has no checksums. It needs eight bytes per leaf.
  */
 public final class UsedPages {
     /**
@@ -27,16 +28,23 @@ public final class UsedPages {
     private static final int[] EMPTY = {};
 
     private @Nullable Transaction transaction;
-    private long readsBefore;
+
+    /**
+     * The count of reads from the device at a time before the pages were checked. If it is still
+     * the same, no page has been loaded again.
+     */
+    private long deviceReadsBefore;
 
     // Many gets in one bucket share a listener, so that they allocate nothing.
     private @Nullable BucketTree lastTree;
     private @Nullable LongConsumer lastListener;
 
-    /** The first page and the length of each run. */
+    /** The first page and the length of each run, which is a page with its overflow pages. */
     private int[] runs = EMPTY;
 
+    /** How many elements of {@link #runs} are in use. */
     private int size;
+
     private long pageCount;
 
     /** Creates an empty list. */
@@ -47,7 +55,7 @@ public final class UsedPages {
      * pages have no checksums. Call this before the transaction looks at a page.
      */
     @Nullable LongConsumer listenerFor(Bucket bucket) {
-        if (!beginIn(bucket.transaction())) {
+        if (!bindIfChecksummed(bucket.transaction())) {
             return null;
         }
         BucketTree tree = bucket.tree();
@@ -58,14 +66,15 @@ public final class UsedPages {
         return lastListener;
     }
 
-    private boolean beginIn(Transaction reading) {
+    /** Ties this list to a transaction. Returns false instead if its pages have no checksums. */
+    private boolean bindIfChecksummed(Transaction reading) {
         PageFile file = reading.database().pageFile();
         if (file.sums().isEmpty()) {
             return false;
         }
         if (transaction == null) {
             transaction = reading;
-            readsBefore = file.readsAtExpiry();
+            deviceReadsBefore = file.readsAtExpiry();
         } else if (!transaction.equals(reading)) {
             throw new IllegalArgumentException("the used pages belong to another transaction");
         }
@@ -101,7 +110,7 @@ public final class UsedPages {
         if (transaction == null || end == 0) {
             return;
         }
-        if (!areFew && !transaction.database().pageFile().mayHaveReloaded(readsBefore)) {
+        if (!areFew && !transaction.database().pageFile().mayHaveReloaded(deviceReadsBefore)) {
             return; // each page still has the bytes that its first reader has checked
         }
         Pages pages = transaction.pages();

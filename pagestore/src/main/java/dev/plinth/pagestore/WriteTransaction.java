@@ -21,8 +21,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A set of changes that become visible together or not at all. A database has only one write
- * transaction at a time. One thread at a time may use it; this need not be the one that began it.
+ * A set of changes that become visible together or not at all, as a new version of the database,
+ * called a <em>state</em>. A database has only one write transaction at a time. One thread at a
+ * time may use it; this need not be the one that began it.
  *
  * <p>{@link #commit} writes changed pages to places that no visible state uses, then writes a meta
  * page that makes them the current state:
@@ -61,15 +62,18 @@ public final class WriteTransaction extends Transaction {
     private final Bucket root;
     private final CommitSink sink = new CommitSink();
     private final List<Runnable> afterCommit = new ArrayList<>();
+
+    /** The number of pages of the new state, including free ones. */
     private long highWaterMark;
+
     private long mark;
     private volatile State state = State.OPEN;
     private boolean managed;
     private boolean preferLowest;
 
     /**
-     * The free pages released from the end of the state by {@link #trimAndPreferLowest}. Both are 0
-     * if it was not called.
+     * With {@link #trimmedEnd}, the range of free pages that {@link #trimAndPreferLowest} has
+     * released from the end of the state. Both are 0 if it was not called.
      */
     private long trimmedStart;
 
@@ -87,7 +91,7 @@ public final class WriteTransaction extends Transaction {
         this.space = new NodeSpace(base.pages(), commits.arena(), counters, commits.followsBbolt());
         this.rootTree =
                 BucketTree.at(base.pages(), space, base.meta().root(), base.meta().rootSequence());
-        this.memory = new TransactionMemory(base.mapping(), null);
+        this.memory = new TransactionMemory(base.mapping(), /* owner= */ null);
         this.root = new Bucket(this, rootTree);
     }
 
@@ -128,8 +132,9 @@ public final class WriteTransaction extends Transaction {
     }
 
     /**
-     * Puts a value into a bucket of this transaction with fewer copies. The value stays in its
-     * source until the commit, and must not change until then.
+     * Inserts or replaces a value in a bucket of this transaction, under any key. It makes fewer
+     * copies than {@code Bucket.put}: the value stays in its source until the commit, and must not
+     * change until then.
      *
      * @param number which of the source's values it is
      * @throws DatabaseException for the same keys and values as {@link Bucket#put(byte[], byte[])}
@@ -159,7 +164,7 @@ public final class WriteTransaction extends Transaction {
 
     /**
      * Ties this and all later states to the caller's {@link Database#sideFile}. The mark is the
-     * hash that identifies the records of that file. The mark is only stored together with
+     * hash that identifies the records of that file. It is only stored if the database saves
      * checksums, and is lost when any other program changes the file.
      */
     public void setMark(long newMark) {
@@ -295,7 +300,8 @@ public final class WriteTransaction extends Transaction {
         try {
             rootTree.spill(sink);
         } finally {
-            // Also after a failure, because damage that makes a copy fail is the better reason.
+            // Check after a failure too: if a damaged page has caused it, report the damage
+            // instead.
             recheckCopiedPages();
         }
         counters.spillNanos += database.commits().nanos() - rebalanced;
@@ -314,8 +320,9 @@ public final class WriteTransaction extends Transaction {
     }
 
     /**
-     * The new pages are copies of the freed ones. If one of those has come back damaged since its
-     * check, the damage would get a valid checksum.
+     * Verifies the checksums of the pages that this commit frees, because the new pages are copies
+     * of them. If the device has returned one of them damaged since its last check, the damage
+     * would otherwise get a valid checksum.
      */
     private void recheckCopiedPages() {
         if (database.savesChecksums()) {
@@ -326,6 +333,10 @@ public final class WriteTransaction extends Transaction {
         }
     }
 
+    /**
+     * Step 2: frees the old list of free pages, and puts the new one into the commit buffer.
+     * Returns its first page, or {@link Meta#NO_FREELIST} if the list is not stored.
+     */
     private long prepareFreelist() {
         long old = base.meta().freelist();
         if (old != Meta.NO_FREELIST) {
@@ -345,6 +356,7 @@ public final class WriteTransaction extends Transaction {
     }
 
     private static void checkMeta(Meta meta) {
+        // These are bbolt's checks and texts. A pgid is a page id.
         if (meta.root() >= meta.highWaterMark()) {
             throw new IllegalStateException(
                     "root bucket pgid ("
@@ -392,7 +404,10 @@ public final class WriteTransaction extends Transaction {
         database.endWrite(counters);
     }
 
-    /** Allocates pages for the commit and collects their content. */
+    /**
+     * Allocates pages for the commit and collects their content. A <em>run</em> is a number of
+     * adjacent pages, and "the list" is the stored list of free pages.
+     */
     private final class CommitSink implements PageSink {
         private final CommitBuffer buffer = database.commits().commitBuffer();
         private long listFirst;
@@ -400,19 +415,25 @@ public final class WriteTransaction extends Transaction {
 
         @Override
         public long allocate(long pages) {
-            long first = taken(database.commits().freelist().allocate(txid, pages), pages);
+            long first =
+                    completeAllocation(database.commits().freelist().allocate(txid, pages), pages);
             buffer.add(first, pages);
             return first;
         }
 
         long allocateForList(long pages) {
             buffer.treeEnds();
-            listFirst = taken(database.commits().freelist().allocateForList(txid, pages), pages);
+            listFirst =
+                    completeAllocation(
+                            database.commits().freelist().allocateForList(txid, pages), pages);
             listPages = pages;
             database.commits().freelist().setAsideForList(listFirst, pages);
             return listFirst;
         }
 
+        /**
+         * Adds some pages of the list to the commit buffer, and returns their memory to be filled.
+         */
         MemorySegment listPiece(long page, long pages) {
             buffer.add(page, pages);
             return buffer.segment().asSlice(buffer.offset(), pages * base.meta().pageSize());
@@ -424,7 +445,7 @@ public final class WriteTransaction extends Transaction {
          * @param free the first page that the free list has given; 0 if it had none, so that the
          *     file must grow
          */
-        private long taken(long free, long pages) {
+        private long completeAllocation(long free, long pages) {
             long first = free;
             if (first == 0) {
                 database.pageFile().reserve(highWaterMark + pages);
@@ -449,6 +470,7 @@ public final class WriteTransaction extends Transaction {
 
         @Override
         public void free(long page, long pages) {
+            // Pages 0 and 1 are the meta pages.
             if (page < 2 || page + pages > base.meta().highWaterMark()) {
                 throw base.pages().corrupted(page, "run extends past the pages of the tree");
             }

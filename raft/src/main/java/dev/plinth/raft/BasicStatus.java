@@ -1,7 +1,7 @@
 package dev.plinth.raft;
 
 /**
- * The part of {@link Status} that is cheap to compute.
+ * The part of a raft node's {@link Status} that is cheap to compute.
  *
  * @param applied highest applied index
  * @param leadTransferee target of a pending leader transfer, 0 if there is none

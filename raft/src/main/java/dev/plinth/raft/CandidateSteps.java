@@ -40,13 +40,14 @@ final class CandidateSteps {
     }
 
     /**
-     * Counts a vote, and acts on the result once the election is decided. A pre-vote response
-     * during a real election is late and ignored, and so is the reverse.
+     * Counts a vote, and acts on the result once the election is decided. A response to a pre-vote
+     * that arrives during a real election is late and ignored. So is a real vote that arrives
+     * during a pre-vote.
      *
      * <p>A member's own vote arrives here once it is on stable storage ({@link Raft#send} holds it
      * back until then). Only then does the member become leader, even if the others already form a
      * quorum. Otherwise, it could forget the term in a crash, win it a second time, and write other
-     * entries at the same indexes. etcd does let it become leader earlier.
+     * entries at the same indexes. etcd does not wait for the member's own vote.
      */
     private void takeVote(Message m) {
         boolean preVote = raft.role == Role.PRE_CANDIDATE;
@@ -65,7 +66,10 @@ final class CandidateSteps {
         tracker.recordVote(m.from(), !m.reject());
         raft.out.info(
                 "%x has received %d %s votes and %d vote rejections",
-                raft.id, tracker.countVotes(true), m.type(), tracker.countVotes(false));
+                raft.id,
+                tracker.countVotes(/* granted= */ true),
+                m.type(),
+                tracker.countVotes(/* granted= */ false));
         switch (tracker.voteResult()) {
             case WON -> {
                 if (preVote) {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 public record ConfChange(long id, ConfChangeType type, long nodeId, @Nullable Bytes context) {
     /** A change without id and context. */
     public static ConfChange of(ConfChangeType type, long nodeId) {
-        return new ConfChange(0, type, nodeId, null);
+        return new ConfChange(/* id= */ 0, type, nodeId, /* context= */ null);
     }
 
     public ConfChangeV2 asV2() {
@@ -30,16 +30,18 @@ public record ConfChange(long id, ConfChangeType type, long nodeId, @Nullable By
     }
 
     public byte[] toBytes(WireForm form) {
+        // The type takes 2 bytes: its tag and its number.
         int size = (writesId(form) ? Wire.fieldSize(id) : 0) + 2 + Wire.fieldSize(nodeId);
         if (context != null) {
             size += Wire.lengthDelimitedSize(context.length());
         }
         byte[] dst = new byte[size];
-        int pos = writesId(form) ? Wire.putField(dst, 0, 1, id) : 0;
-        pos = Wire.putField(dst, pos, 2, type.number());
-        pos = Wire.putField(dst, pos, 3, nodeId);
+        int pos = writesId(form) ? Wire.putField(dst, 0, /* field= */ 1, id) : 0;
+        pos = Wire.putField(dst, pos, /* field= */ 2, type.number());
+        pos = Wire.putField(dst, pos, /* field= */ 3, nodeId);
         if (context != null) {
-            Wire.putBytes(dst, pos, 4, context.array(), context.offset(), context.length());
+            Wire.putBytes(
+                    dst, pos, /* field= */ 4, context.array(), context.offset(), context.length());
         }
         return dst;
     }

@@ -1,10 +1,13 @@
 package dev.plinth.raft;
 
-/** How a {@link ConfChangeV2} moves to the new configuration. */
+/**
+ * How a {@link ConfChangeV2} moves raft to its new set of members. In a joint configuration,
+ * decisions need a majority of the old voters and a majority of the new ones.
+ */
 public enum ConfChangeTransition {
     /**
-     * Directly if a simple change is enough. Otherwise through a joint configuration, which the
-     * leader leaves automatically.
+     * Directly if the change concerns a single member. Otherwise through a joint configuration,
+     * which the leader leaves automatically.
      */
     AUTO(0, "ConfChangeTransitionAuto"),
     /** Through a joint configuration, which the leader leaves automatically. */

@@ -7,8 +7,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The new form of a change of raft's membership, {@code raftpb.ConfChangeV2}: any number of members
- * at once, through a joint configuration if necessary. The empty change (automatic transition, no
- * members) leaves a joint configuration.
+ * at once, through a joint configuration if necessary. In a joint configuration, decisions need a
+ * majority of both the old and the new voters. The empty change (automatic transition, no members)
+ * ends it.
  *
  * @param transition how to move to the new configuration
  * @param changes applied in order
@@ -18,7 +19,7 @@ public record ConfChangeV2(
         ConfChangeTransition transition, List<Single> changes, @Nullable Bytes context) {
     /** Leaves a joint configuration. */
     public static final ConfChangeV2 LEAVE_JOINT =
-            new ConfChangeV2(ConfChangeTransition.AUTO, List.of(), null);
+            new ConfChangeV2(ConfChangeTransition.AUTO, List.of(), /* context= */ null);
 
     public ConfChangeV2 {
         changes = List.copyOf(changes);
@@ -51,6 +52,7 @@ public record ConfChangeV2(
     }
 
     public byte[] toBytes(WireForm form) {
+        // The transition and each type take 2 bytes: a tag and a number.
         int size = writesTransition(form) ? 2 : 0;
         for (Single change : changes) {
             size += Wire.lengthDelimitedSize(2 + Wire.fieldSize(change.nodeId));
@@ -59,14 +61,18 @@ public record ConfChangeV2(
             size += Wire.lengthDelimitedSize(context.length());
         }
         byte[] dst = new byte[size];
-        int pos = writesTransition(form) ? Wire.putField(dst, 0, 1, transition.number()) : 0;
+        int pos =
+                writesTransition(form)
+                        ? Wire.putField(dst, 0, /* field= */ 1, transition.number())
+                        : 0;
         for (Single change : changes) {
-            pos = Wire.putLength(dst, pos, 2, 2 + Wire.fieldSize(change.nodeId));
-            pos = Wire.putField(dst, pos, 1, change.type.number());
-            pos = Wire.putField(dst, pos, 2, change.nodeId);
+            pos = Wire.putLength(dst, pos, /* field= */ 2, 2 + Wire.fieldSize(change.nodeId));
+            pos = Wire.putField(dst, pos, /* field= */ 1, change.type.number());
+            pos = Wire.putField(dst, pos, /* field= */ 2, change.nodeId);
         }
         if (context != null) {
-            Wire.putBytes(dst, pos, 3, context.array(), context.offset(), context.length());
+            Wire.putBytes(
+                    dst, pos, /* field= */ 3, context.array(), context.offset(), context.length());
         }
         return dst;
     }

@@ -12,7 +12,8 @@ import java.util.List;
  *
  * <p>Two consecutive configurations always have overlapping quorums, because they differ by at most
  * one voter. A larger change takes two steps, with a joint configuration in between: there, the
- * majorities of the old and of the new voters must agree.
+ * majorities of the old voters (the <em>outgoing</em> half) and of the new voters (the
+ * <em>incoming</em> half) must agree. Outside a joint configuration, all voters are incoming.
  */
 final class ConfChanger {
     /** The change is not valid for this configuration. */
@@ -24,7 +25,7 @@ final class ConfChanger {
         }
     }
 
-    /** The new configuration and the progress of its members. */
+    /** The new configuration, and the progress of replication to each of its members. */
     record Result(TrackedConfig config, ProgressMap progress) {}
 
     private final long lastIndex;
@@ -33,7 +34,10 @@ final class ConfChanger {
     private IdSet incoming;
     private IdSet outgoing;
     private IdSet learners;
+
+    /** Voters of the outgoing half that become learners when the joint configuration ends. */
     private IdSet learnersNext;
+
     private boolean autoLeave;
     private final ProgressMap progress;
 
@@ -127,16 +131,18 @@ final class ConfChanger {
     static Result restore(
             ConfState state, long lastIndex, int inflightMessagesMax, long inflightBytesMax)
             throws Refused {
-        List<ConfChangeV2.Single> incoming = new ArrayList<>();
+        // These changes lead from the outgoing voters, if there are any, to the wanted
+        // configuration.
+        List<ConfChangeV2.Single> changes = new ArrayList<>();
         for (long id : state.votersOutgoing()) {
-            incoming.add(new ConfChangeV2.Single(ConfChangeType.REMOVE_NODE, id));
+            changes.add(new ConfChangeV2.Single(ConfChangeType.REMOVE_NODE, id));
         }
-        addAll(incoming, ConfChangeType.ADD_NODE, state.voters());
-        addAll(incoming, ConfChangeType.ADD_LEARNER_NODE, state.learners());
-        addAll(incoming, ConfChangeType.ADD_LEARNER_NODE, state.learnersNext());
+        addAll(changes, ConfChangeType.ADD_NODE, state.voters());
+        addAll(changes, ConfChangeType.ADD_LEARNER_NODE, state.learners());
+        addAll(changes, ConfChangeType.ADD_LEARNER_NODE, state.learnersNext());
 
         boolean joint = !state.votersOutgoing().isEmpty();
-        List<ConfChangeV2.Single> oneByOne = new ArrayList<>(incoming);
+        List<ConfChangeV2.Single> oneByOne = new ArrayList<>(changes);
         if (joint) {
             oneByOne.clear();
             addAll(oneByOne, ConfChangeType.ADD_NODE, state.votersOutgoing());
@@ -144,16 +150,16 @@ final class ConfChanger {
         Result result = new Result(TrackedConfig.EMPTY, new ProgressMap());
         for (ConfChangeV2.Single change : oneByOne) {
             result =
-                    after(result, lastIndex, inflightMessagesMax, inflightBytesMax)
+                    startingFrom(result, lastIndex, inflightMessagesMax, inflightBytesMax)
                             .simple(List.of(change));
         }
         return joint
-                ? after(result, lastIndex, inflightMessagesMax, inflightBytesMax)
-                        .enterJoint(state.autoLeave(), incoming)
+                ? startingFrom(result, lastIndex, inflightMessagesMax, inflightBytesMax)
+                        .enterJoint(state.autoLeave(), changes)
                 : result;
     }
 
-    private static ConfChanger after(
+    private static ConfChanger startingFrom(
             Result result, long lastIndex, int inflightMessagesMax, long inflightBytesMax)
             throws Refused {
         return new ConfChanger(
@@ -192,7 +198,7 @@ final class ConfChanger {
     private void makeVoter(long id) {
         Progress p = progress.get(id);
         if (p == null) {
-            track(id, false);
+            track(id, /* learner= */ false);
         } else {
             p.setLearner(false);
         }
@@ -201,11 +207,14 @@ final class ConfChanger {
         incoming = incoming.with(id);
     }
 
-    /** A voter of the outgoing half remains a voter until the joint configuration ends. */
+    /**
+     * Makes a member a learner. A voter of the outgoing half remains a voter until the joint
+     * configuration ends.
+     */
     private void makeLearner(long id) {
         Progress p = progress.get(id);
         if (p == null) {
-            track(id, true);
+            track(id, /* learner= */ true);
             learners = learners.with(id);
             return;
         }
@@ -243,7 +252,7 @@ final class ConfChanger {
     private void track(long id, boolean learner) {
         Progress p =
                 new Progress(
-                        0,
+                        /* match= */ 0,
                         U64.max(lastIndex, 1),
                         learner,
                         new Inflights(inflightMessagesMax, inflightBytesMax));
@@ -259,6 +268,7 @@ final class ConfChanger {
                 progress);
     }
 
+    /** Returns a member's progress, and throws if it has none. */
     private Progress tracked(long id) throws Refused {
         Progress p = progress.get(id);
         if (p == null) {

@@ -6,7 +6,8 @@ import java.util.List;
 
 /**
  * Raft's voters and learners ({@code raftpb.ConfState}), as stored in snapshots and in the log's
- * snapshot records.
+ * snapshot records. During a change of several members, the configuration is <em>joint</em>: it has
+ * an outgoing half with the old voters, and an incoming half with the new ones.
  *
  * @param voters the voters; in a joint configuration, those of the incoming half
  * @param learners members without a vote
@@ -25,7 +26,13 @@ public record ConfState(
         boolean autoLeavePresent) {
     /** No members, {@code autoLeave} absent. */
     public static final ConfState EMPTY =
-            new ConfState(List.of(), List.of(), List.of(), List.of(), false, false);
+            new ConfState(
+                    List.of(),
+                    List.of(),
+                    List.of(),
+                    List.of(),
+                    /* autoLeave= */ false,
+                    /* autoLeavePresent= */ false);
 
     public ConfState {
         voters = List.copyOf(voters);
@@ -37,7 +44,13 @@ public record ConfState(
 
     /** A configuration that is not joint, {@code autoLeave} absent. */
     public static ConfState of(List<Long> voters, List<Long> learners) {
-        return new ConfState(voters, learners, List.of(), List.of(), false, false);
+        return new ConfState(
+                voters,
+                learners,
+                List.of(),
+                List.of(),
+                /* autoLeave= */ false,
+                /* autoLeavePresent= */ false);
     }
 
     /**
@@ -61,7 +74,7 @@ public record ConfState(
                 + idsSize(learners)
                 + idsSize(votersOutgoing)
                 + idsSize(learnersNext)
-                + (writesAutoLeave(form) ? 2 : 0);
+                + (writesAutoLeave(form) ? 2 : 0); // a tag and a boolean
     }
 
     private boolean writesAutoLeave(WireForm form) {
@@ -82,12 +95,12 @@ public record ConfState(
      * @return the position after it
      */
     public int writeTo(byte[] dst, int pos, WireForm form) {
-        pos = putIds(dst, pos, 1, voters);
-        pos = putIds(dst, pos, 2, learners);
-        pos = putIds(dst, pos, 3, votersOutgoing);
-        pos = putIds(dst, pos, 4, learnersNext);
+        pos = putIds(dst, pos, /* field= */ 1, voters);
+        pos = putIds(dst, pos, /* field= */ 2, learners);
+        pos = putIds(dst, pos, /* field= */ 3, votersOutgoing);
+        pos = putIds(dst, pos, /* field= */ 4, learnersNext);
         if (writesAutoLeave(form)) {
-            pos = Wire.putField(dst, pos, 5, autoLeave ? 1 : 0);
+            pos = Wire.putField(dst, pos, /* field= */ 5, autoLeave ? 1 : 0);
         }
         return pos;
     }

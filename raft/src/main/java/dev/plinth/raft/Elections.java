@@ -47,22 +47,22 @@ final class Elections {
         long lo = raft.log.applied() + 1;
         long hi = raft.log.committed() + 1;
         while (U64.lt(lo, hi)) {
-            List<Entry> page;
+            List<Entry> batch;
             try {
-                page = raft.log.slice(lo, hi, raft.log.applyingSizeMax());
+                batch = raft.log.slice(lo, hi, raft.log.applyingSizeMax());
             } catch (StorageException e) {
                 throw raft.out.fatal(
                         "error scanning unapplied entries [%d, %d): %s", lo, hi, e.reason());
             }
-            if (page.isEmpty()) {
+            if (batch.isEmpty()) {
                 throw raft.out.fatal("got 0 entries in [%d, %d)", lo, hi);
             }
-            for (int i = 0; i < page.size(); i++) {
-                if (page.get(i).type() != EntryType.NORMAL) {
+            for (int i = 0; i < batch.size(); i++) {
+                if (batch.get(i).type() != EntryType.NORMAL) {
                     return true;
                 }
             }
-            lo += page.size();
+            lo += batch.size();
         }
         return false;
     }
@@ -113,7 +113,7 @@ final class Elections {
     }
 
     void respondToCandidate(Message m) {
-        if (canVoteFor(m) && isComplete(m)) {
+        if (canVoteFor(m) && hasAllCommittedEntries(m)) {
             logVote("cast", "for", m);
             // A granted vote must contain the term that the candidate asked about. With our own
             // term, the candidate would drop it.
@@ -137,7 +137,7 @@ final class Elections {
      * committed without the candidate since. Without the exception, an entry that only the removed
      * member has would keep the candidate from ever leading.
      */
-    private boolean isComplete(Message candidate) {
+    private boolean hasAllCommittedEntries(Message candidate) {
         IdSet voters = raft.tracker.config().voters().ids();
         return raft.log.isUpToDate(candidate.logTerm(), candidate.index())
                 || (raft.isRemoved && voters.size() == 1 && voters.get(0) == candidate.from());
@@ -153,6 +153,7 @@ final class Elections {
                 || (m.type() == MessageType.PRE_VOTE && U64.gt(m.term(), raft.term));
     }
 
+    /** Logs "cast ... for" or "rejected ... from" about a candidate's request. */
     void logVote(String verb, String preposition, Message m) {
         raft.out.info(
                 "%x [logterm: %d, index: %d, vote: %x] %s %s %s %x [logterm: %d, index: %d] at"
@@ -171,8 +172,9 @@ final class Elections {
     }
 
     /**
-     * Whether to ignore a candidate with a higher term completely. A member that still hears from
-     * its leader must not be drawn into an election by one that does not.
+     * Whether to ignore a candidate with a higher term completely, which this method then logs. A
+     * member that still hears from its leader must not be drawn into an election by one that does
+     * not. The leader's <em>lease</em> is the election timeout after its last message.
      */
     boolean isLeaseGuarded(Message m) {
         if (m.type() != MessageType.VOTE && m.type() != MessageType.PRE_VOTE) {

@@ -27,13 +27,17 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 public final class Entry {
+    // The bits of "presence".
     private static final int HAS_TYPE = 1;
     private static final int HAS_TERM = 2;
     private static final int HAS_INDEX = 4;
     private static final int HAS_DATA = 8;
     private static final byte[] NO_BYTES = {};
 
-    /** Maximum size of what {@link #writeHeader} writes. */
+    /**
+     * Maximum size of what {@link #writeHeader} writes: the type, the term, the index and the
+     * payload's length, each with its tag.
+     */
     public static final int HEADER_SIZE_MAX = 2 + 11 + 11 + 6;
 
     private final EntryType type;
@@ -45,8 +49,8 @@ public final class Entry {
     private final int dataLength;
 
     /**
-     * Position of the received encoding in {@link #buffer}. Its length is 0 if the entry was
-     * created here.
+     * Position of the received encoding in {@link #buffer}. {@link #encodedLength} is 0 if the
+     * entry was not decoded, but created here.
      */
     private final int encodedOffset;
 
@@ -74,27 +78,54 @@ public final class Entry {
     }
 
     /**
-     * A normal entry to propose. It has no type, term or index yet. The array is not copied, so do
-     * not change it afterwards.
+     * A normal entry to propose. Its type, term and index fields are not present yet. The array is
+     * not copied, so do not change it afterwards.
      */
     public static Entry proposal(byte[] data) {
-        return new Entry(EntryType.NORMAL, HAS_DATA, 0, 0, data, 0, data.length, 0, 0);
+        return new Entry(
+                EntryType.NORMAL,
+                HAS_DATA,
+                /* term= */ 0,
+                /* index= */ 0,
+                data,
+                /* dataOffset= */ 0,
+                data.length,
+                /* encodedOffset= */ 0,
+                /* encodedLength= */ 0);
     }
 
     /** Like {@link #proposal(byte[])}, for a part of an array. */
     public static Entry proposal(byte[] data, int offset, int length) {
         java.util.Objects.checkFromIndexSize(offset, length, data.length);
-        return new Entry(EntryType.NORMAL, HAS_DATA, 0, 0, data, offset, length, 0, 0);
+        return new Entry(
+                EntryType.NORMAL,
+                HAS_DATA,
+                /* term= */ 0,
+                /* index= */ 0,
+                data,
+                offset,
+                length,
+                /* encodedOffset= */ 0,
+                /* encodedLength= */ 0);
     }
 
     /** An entry to propose, with an explicit type. The data may be null, which means absent. */
     public static Entry proposal(EntryType type, @Nullable Bytes data) {
-        return make(type, HAS_TYPE, 0, 0, data);
+        return make(type, HAS_TYPE, /* term= */ 0, /* index= */ 0, data);
     }
 
-    /** A normal entry without type and data, which a new leader appends first. */
+    /** A normal entry without type and data fields, which a new leader appends first. */
     static Entry empty() {
-        return new Entry(EntryType.NORMAL, 0, 0, 0, NO_BYTES, 0, 0, 0, 0);
+        return new Entry(
+                EntryType.NORMAL,
+                /* presence= */ 0,
+                /* term= */ 0,
+                /* index= */ 0,
+                NO_BYTES,
+                /* dataOffset= */ 0,
+                /* dataLength= */ 0,
+                /* encodedOffset= */ 0,
+                /* encodedLength= */ 0);
     }
 
     /** A log entry as etcd 3.7 writes it: a normal entry has no type field. */
@@ -105,14 +136,23 @@ public final class Entry {
     /** A log entry as a certain etcd release writes it. */
     public static Entry of(
             long term, long index, EntryType type, @Nullable Bytes data, WireForm form) {
-        int typed = form == WireForm.V3_5 || type != EntryType.NORMAL ? HAS_TYPE : 0;
-        return make(type, typed | HAS_TERM | HAS_INDEX, term, index, data);
+        int typeBit = form == WireForm.V3_5 || type != EntryType.NORMAL ? HAS_TYPE : 0;
+        return make(type, typeBit | HAS_TERM | HAS_INDEX, term, index, data);
     }
 
     private static Entry make(
             EntryType type, int presence, long term, long index, @Nullable Bytes data) {
         if (data == null) {
-            return new Entry(type, presence, term, index, NO_BYTES, 0, 0, 0, 0);
+            return new Entry(
+                    type,
+                    presence,
+                    term,
+                    index,
+                    NO_BYTES,
+                    /* dataOffset= */ 0,
+                    /* dataLength= */ 0,
+                    /* encodedOffset= */ 0,
+                    /* encodedLength= */ 0);
         }
         return new Entry(
                 type,
@@ -122,30 +162,39 @@ public final class Entry {
                 data.array(),
                 data.offset(),
                 data.length(),
-                0,
-                0);
+                /* encodedOffset= */ 0,
+                /* encodedLength= */ 0);
     }
 
     /** Like {@link #proposal(byte[], int, int)} followed by {@link #placedAt}. */
     static Entry placed(long term, long index, byte[] data, int offset, int length, WireForm form) {
         java.util.Objects.checkFromIndexSize(offset, length, data.length);
         int presence = (form == WireForm.V3_5 ? HAS_TYPE : 0) | HAS_TERM | HAS_INDEX | HAS_DATA;
-        return new Entry(EntryType.NORMAL, presence, term, index, data, offset, length, 0, 0);
+        return new Entry(
+                EntryType.NORMAL,
+                presence,
+                term,
+                index,
+                data,
+                offset,
+                length,
+                /* encodedOffset= */ 0,
+                /* encodedLength= */ 0);
     }
 
     /** This entry with a term and an index. Shares the payload array. */
     Entry placedAt(long newTerm, long newIndex, WireForm form) {
-        int typed = form == WireForm.V3_5 ? HAS_TYPE : 0;
+        int typeBit = form == WireForm.V3_5 ? HAS_TYPE : 0;
         return new Entry(
                 type,
-                presence | typed | HAS_TERM | HAS_INDEX,
+                presence | typeBit | HAS_TERM | HAS_INDEX,
                 newTerm,
                 newIndex,
                 buffer,
                 dataOffset,
                 dataLength,
-                0,
-                0);
+                /* encodedOffset= */ 0,
+                /* encodedLength= */ 0);
     }
 
     /**
@@ -237,7 +286,7 @@ public final class Entry {
     private int headerSize() {
         int size = 0;
         if ((presence & HAS_TYPE) != 0) {
-            size += 2;
+            size += 2; // the tag and the number
         }
         if ((presence & HAS_TERM) != 0) {
             size += Wire.fieldSize(term);
@@ -259,21 +308,24 @@ public final class Entry {
      */
     public int writeHeader(byte[] dst, int pos) {
         if ((presence & HAS_TYPE) != 0) {
-            pos = Wire.putField(dst, pos, 1, type.number());
+            pos = Wire.putField(dst, pos, /* field= */ 1, type.number());
         }
         if ((presence & HAS_TERM) != 0) {
-            pos = Wire.putField(dst, pos, 2, term);
+            pos = Wire.putField(dst, pos, /* field= */ 2, term);
         }
         if ((presence & HAS_INDEX) != 0) {
-            pos = Wire.putField(dst, pos, 3, index);
+            pos = Wire.putField(dst, pos, /* field= */ 3, index);
         }
         if ((presence & HAS_DATA) != 0) {
-            pos = Wire.putLength(dst, pos, 4, dataLength);
+            pos = Wire.putLength(dst, pos, /* field= */ 4, dataLength);
         }
         return pos;
     }
 
-    /** Whether {@link #encoded()} has the complete encoding, as received. */
+    /**
+     * Whether this entry was decoded, so that {@link #encoded()} has its complete encoding in one
+     * piece.
+     */
     public boolean isContiguous() {
         return encodedLength != 0;
     }

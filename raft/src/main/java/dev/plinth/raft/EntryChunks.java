@@ -6,10 +6,10 @@ import java.util.List;
 
 /**
  * Holds the recent raft entries of a {@link MemoryStorage}, as a growing sequence that can be
- * truncated at both ends. It consists of arrays with {@value #CHUNK} slots. Each slot is written
- * once and never overwritten, so views of a chunk never change. Truncating in the middle of a chunk
- * copies the rest to a new chunk, so removed entries stay in memory only as long as someone has a
- * view of them.
+ * truncated at both ends. It consists of <em>chunks</em>, which are arrays with {@value #CHUNK}
+ * slots. Each slot is written once and never overwritten, so views of a chunk never change.
+ * Truncating in the middle of a chunk copies its remaining entries to a new chunk, so removed
+ * entries stay in memory only as long as someone has a view of them.
  *
  * <p>Needs little more than a reference (4 bytes) per entry, and copies no entries while growing. A
  * slice that spans several chunks copies the references. Positions count from the first remaining
@@ -93,10 +93,10 @@ final class EntryChunks {
             bytes -= get(i).encodedSize();
         }
         int slot = start + dropped;
-        int whole = slot >> SHIFT;
-        if (whole > 0) {
-            System.arraycopy(chunks, whole, chunks, 0, chunks.length - whole);
-            Arrays.fill(chunks, chunks.length - whole, chunks.length, null);
+        int wholeChunks = slot >> SHIFT;
+        if (wholeChunks > 0) {
+            System.arraycopy(chunks, wholeChunks, chunks, 0, chunks.length - wholeChunks);
+            Arrays.fill(chunks, chunks.length - wholeChunks, chunks.length, null);
         }
         start = slot & (CHUNK - 1);
         count -= dropped;
@@ -115,17 +115,18 @@ final class EntryChunks {
         int slot = start + lo;
         int inChunk = slot & (CHUNK - 1);
         if (inChunk + hi - lo <= CHUNK) {
-            List<Entry> whole = EntryList.of(chunks[slot >> SHIFT], inChunk, inChunk + hi - lo);
-            return EntryList.limited(whole, sizeMax);
+            List<Entry> view = EntryList.of(chunks[slot >> SHIFT], inChunk, inChunk + hi - lo);
+            return EntryList.limited(view, sizeMax);
         }
-        Entry[] copy = new Entry[limited(lo, hi, sizeMax)];
+        Entry[] copy = new Entry[countWithin(lo, hi, sizeMax)];
         for (int i = 0; i < copy.length; i++) {
             copy[i] = get(lo + i);
         }
         return EntryList.of(copy, 0, copy.length);
     }
 
-    private int limited(int lo, int hi, long sizeMax) {
+    /** Number of entries from {@code lo} on that fit into {@code sizeMax} bytes; at least one. */
+    private int countWithin(int lo, int hi, long sizeMax) {
         long size = get(lo).encodedSize();
         int at = lo + 1;
         for (; at < hi; at++) {

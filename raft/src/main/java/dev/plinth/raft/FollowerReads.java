@@ -41,10 +41,12 @@ final class FollowerReads {
         /** For each member that has responded, the index up to which it had stored the log. */
         final Map<Long, Long> stored = new HashMap<>();
 
-        /** Whether the leader has been asked to confirm this read in the ordinary way too. */
+        /** The leader's response, with its declaration and commit index; null until it arrives. */
         @Nullable Message fromLeader;
 
+        /** Whether the leader has been asked to confirm this read in the ordinary way too. */
         boolean isLeaderConfirming;
+
         int ticks;
 
         Read(Message request, JointConfig voters) {
@@ -52,6 +54,7 @@ final class FollowerReads {
             this.voters = voters;
         }
 
+        /** The bytes that identify this read in requests and responses. */
         Bytes context() {
             return request.entries().get(0).data();
         }
@@ -76,7 +79,7 @@ final class FollowerReads {
 
     /**
      * Whether a read has taken long, and this member has completed none since. The leader then
-     * confirms each read too, so that none takes longer than without the shortcuts.
+     * confirms each read too, so that none takes longer than an ordinary ReadIndex.
      */
     private boolean needsLeader;
 
@@ -92,6 +95,7 @@ final class FollowerReads {
 
     /** Begins to confirm a request of this member. Returns false if the leader has to do that. */
     boolean begin(Message request) {
+        // Only this member's own requests have no sender.
         if (request.from() != Raft.NONE || !shortcuts.mayConfirmReads()) {
             return false;
         }
@@ -102,9 +106,10 @@ final class FollowerReads {
         read.stored.put(raft.id, shortcuts.storedInTerm());
         waiting.add(read);
         if (!shortcuts.isMajorityWithLeader()) {
-            shortcuts.sendToOtherVoters(Notice.QUESTION, 0, read.context());
+            shortcuts.sendToOtherVoters(Notice.QUESTION, /* index= */ 0, read.context());
         }
         read.isLeaderConfirming = needsLeader;
+        // In these notices, the log term is the current term, and the index is the applied index.
         raft.send(
                 (read.isLeaderConfirming ? Notice.READ_BOTH_WAYS : Notice.READ)
                         .to(raft.lead)
@@ -140,6 +145,7 @@ final class FollowerReads {
         }
     }
 
+    /** Adds the read's {@link ReadState} if the read is confirmed, and returns whether it is. */
     private boolean completes(Read read) {
         Message leader = read.fromLeader;
         if (leader == null || !read.hasMajority()) {
@@ -147,6 +153,7 @@ final class FollowerReads {
         }
         long declared = leader.index();
         long committed = U64.max(leader.commit(), raft.log.committed());
+        // Wait while another follower may have committed more than is known here.
         if (U64.lt(committed, declared) && U64.lt(committed, read.mayBeCommitted())) {
             return false;
         }
@@ -156,7 +163,8 @@ final class FollowerReads {
     }
 
     /**
-     * Passes slow reads to the leader. Its response counts even when the read is forgotten here.
+     * Passes slow reads to the leader, and forgets reads after an election timeout. The leader's
+     * response still completes a forgotten read.
      */
     void tick() {
         for (Read read : waiting) {

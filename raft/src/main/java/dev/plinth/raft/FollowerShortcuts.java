@@ -5,11 +5,11 @@ import dev.plinth.raft.quorum.IdSet;
 import java.util.function.LongUnaryOperator;
 
 /**
- * Lets a follower commit entries without waiting for the leader's commit index, which is its part
- * of {@link RaftConfig#oneRoundTrip}. The leader <em>declares</em> how much of its log it has
- * stored ({@link LeaderShortcuts}). The follower commits a declared entry as soon as it knows that
- * a majority has stored it. {@link FollowerReads} handles the reads, and {@link Notice} lists the
- * messages.
+ * Lets a follower commit entries without waiting for the leader's commit index, which is the
+ * follower's part of the <em>shortcuts</em> of {@link RaftConfig#oneRoundTrip}. The leader
+ * <em>declares</em> how much of its log it has stored ({@link LeaderShortcuts}). The follower
+ * commits a declared entry as soon as it knows that a majority has stored it. {@link FollowerReads}
+ * handles the reads, and {@link Notice} lists the messages.
  *
  * <p>The leader commits by the same rule, with the same configuration. So a follower only finds out
  * sooner what the leader would find out. When the term changes, the follower forgets everything
@@ -32,11 +32,13 @@ final class FollowerShortcuts {
     /** Whether that offer said that a voter does not keep up. */
     private boolean isVoterBehind;
 
+    /** Whether that offer said that the leader understands a {@link TermProposal}. */
     private boolean takesTermProposals;
 
     /** The highest index that the leader has declared. */
     private long declared;
 
+    /** The id of the leader that has made that declaration. */
     private long declaredBy;
 
     /** The entry that this member must have applied before it may use that declaration. */
@@ -96,13 +98,17 @@ final class FollowerShortcuts {
         return raft.tracker.config().voters().incoming();
     }
 
-    /** Takes note of the leader's offer, if the heartbeat has one, and begins the response. */
+    /**
+     * Takes note of the leader's offer, if the heartbeat has one, and returns a builder for the
+     * response.
+     */
     Message.Builder responseTo(Message heartbeat) {
         if (!raft.config.oneRoundTrip() || Notice.of(heartbeat) != Notice.OFFER) {
             return Message.of(MessageType.HEARTBEAT_RESP).to(heartbeat.from());
         }
         isOffered = true;
         takingPart = heartbeat.index();
+        // An offer has flags in place of the log term.
         isVoterBehind = (heartbeat.logTerm() & Notice.VOTER_IS_BEHIND) != 0;
         takesTermProposals = (heartbeat.logTerm() & Notice.TAKES_TERM_PROPOSALS) != 0;
         return Notice.ACCEPTANCE.to(heartbeat.from()).index(storedInTerm());
@@ -126,7 +132,7 @@ final class FollowerShortcuts {
         } else if (U64.gt(m.index(), declared)) {
             declared = m.index();
             declaredBy = m.from();
-            settledSince = m.logTerm();
+            settledSince = m.logTerm(); // a declaration has this index in place of the log term
         }
         if (!m.context().isEmpty()) {
             reads.responded(notice, m);
@@ -181,7 +187,10 @@ final class FollowerShortcuts {
         }
     }
 
-    /** Commits what it can, and completes the reads that waited for it. */
+    /**
+     * Commits the declared entries that a majority has stored, and completes the reads that are now
+     * confirmed.
+     */
     void advance() {
         RaftLog log = raft.log;
         long before = log.committed();

@@ -74,9 +74,9 @@ final class FollowerSteps {
         return new RaftException(RaftException.Reason.PROPOSAL_DROPPED);
     }
 
-    private void forward(Message m, String otherwise) {
+    private void forward(Message m, String logIfNoLeader) {
         if (raft.lead == Raft.NONE) {
-            raft.out.info("%x no leader at term %d; %s", raft.id, raft.term, otherwise);
+            raft.out.info("%x no leader at term %d; %s", raft.id, raft.term, logIfNoLeader);
             return;
         }
         raft.send(m.toBuilder().to(raft.lead).term(0));
@@ -108,6 +108,7 @@ final class FollowerSteps {
     static void handleAppend(Raft raft, Message m) {
         RaftLog log = raft.log;
         if (U64.lt(m.index(), log.committed())) {
+            // The append starts among committed entries. Tell the leader to continue after them.
             raft.send(Message.of(MessageType.APP_RESP).to(m.from()).index(log.committed()));
             return;
         }

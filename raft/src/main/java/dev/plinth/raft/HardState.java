@@ -28,9 +28,9 @@ public record HardState(long term, long vote, long commit) {
      * @return the position after it
      */
     public int writeTo(byte[] dst, int pos) {
-        pos = Wire.putField(dst, pos, 1, term);
-        pos = Wire.putField(dst, pos, 2, vote);
-        return Wire.putField(dst, pos, 3, commit);
+        pos = Wire.putField(dst, pos, /* field= */ 1, term);
+        pos = Wire.putField(dst, pos, /* field= */ 2, vote);
+        return Wire.putField(dst, pos, /* field= */ 3, commit);
     }
 
     public byte[] toBytes() {

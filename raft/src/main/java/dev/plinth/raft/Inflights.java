@@ -20,6 +20,9 @@ final class Inflights {
     private long size;
 
     /**
+     * Starts without appends.
+     *
+     * @param countMax maximum number of appends
      * @param sizeMax maximum payload size in bytes; 0 for no limit
      */
     Inflights(int countMax, long sizeMax) {
@@ -66,6 +69,7 @@ final class Inflights {
         start = 0;
     }
 
+    /** Copies a full ring into a larger array, with its oldest element first. */
     private long[] unrolled(long[] ring, int capacity) {
         long[] line = Arrays.copyOfRange(ring, start, start + capacity);
         System.arraycopy(ring, 0, line, ring.length - start, start);

@@ -15,9 +15,10 @@ import java.util.Deque;
  * <p>The leader <em>declares</em> how much of its log it has stored. A follower may commit a
  * declared entry as soon as it knows that a majority has stored it, which can be before the leader
  * knows. So the commit index is no longer a safe read index, and a read waits until the leader has
- * committed all that a follower may have. Without reports from the followers, that is everything
- * that was declared when the read arrived. To keep that wait short, the leader declares only what
- * every voter will soon have ({@link VoterLag}). All other entries take the ordinary path.
+ * committed everything that a follower may have committed. Without reports from the followers, that
+ * is everything that was declared when the read arrived. To keep that wait short, the leader
+ * declares only what every voter will soon have ({@link VoterLag}). All other entries take the
+ * ordinary path.
  *
  * <p>Nothing is declared from the proposal of a configuration change until it is applied. So
  * followers never commit such a change by themselves, and one configuration holds for all declared
@@ -25,7 +26,7 @@ import java.util.Deque;
  */
 final class LeaderShortcuts {
     /**
-     * How many reads may wait for a commit. Beyond this, the oldest is dropped, whose sender has
+     * How many reads may wait for a commit. Beyond this, the oldest read is dropped; its sender has
      * long since asked again.
      */
     private static final int HELD_MAX = 1024;
@@ -41,7 +42,7 @@ final class LeaderShortcuts {
 
     /**
      * No entry after this index and up to {@link #declared} changes the configuration. A follower
-     * must have applied it before it uses the declaration.
+     * must have applied the log up to this index before it uses the declaration.
      */
     private long settledSince;
 
@@ -107,6 +108,7 @@ final class LeaderShortcuts {
         if (!raft.config.oneRoundTrip()) {
             return Message.of(MessageType.HEARTBEAT).to(member);
         }
+        // An offer uses the index for the bits of the voters, and the log term for flags.
         return Notice.OFFER
                 .to(member)
                 .index(isSettled() ? takingPart() : 0)
@@ -117,7 +119,10 @@ final class LeaderShortcuts {
 
     // ---------------------------------------------------------------- commits
 
-    /** Declares what this leader has just stored. */
+    /**
+     * Declares the log up to {@code index}, which this leader has just stored, if the shortcuts are
+     * in use and every voter will soon have it.
+     */
     void stored(long index) {
         if (!raft.config.oneRoundTrip()
                 || status() != ShortcutStatus.IN_USE
@@ -139,6 +144,7 @@ final class LeaderShortcuts {
     }
 
     private Message.Builder declarationTo(long member) {
+        // A declaration has settledSince in place of the log term.
         return Notice.LEADER_STORED
                 .to(member, raft.compose(MessageType.HEARTBEAT_RESP))
                 .index(declared)
@@ -165,10 +171,13 @@ final class LeaderShortcuts {
 
     /**
      * Responds at once to a follower that confirms its read itself, if that follower has the same
-     * term and configuration as this leader. Returns whether the request needs nothing else.
+     * term and configuration as this leader. Returns false if the leader must still confirm the
+     * read in the ordinary way.
      */
     boolean helpsToConfirm(Message request) {
         Notice notice = Notice.of(request);
+        // The request's log term is the follower's term, and its index is the follower's applied
+        // index.
         if (notice == Notice.NONE
                 || !raft.config.oneRoundTrip()
                 || request.logTerm() != raft.term
@@ -217,6 +226,7 @@ final class LeaderShortcuts {
 
     private boolean tryToRespond(ReadOnly.Pending read) {
         long committed = raft.log.committed();
+        // Wait while a follower may have committed more than this leader has.
         if (U64.lt(committed, read.declared()) && U64.lt(committed, mayBeCommitted(read))) {
             return false;
         }

@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
 final class LeaderSteps {
     private final Raft raft;
 
-    /** The entries on their way into the log. Empty between calls. */
+    /**
+     * A reused list for the entries that {@link #appendEntries} has given their term and index.
+     * Empty between calls.
+     */
     private final List<Entry> placed = new ArrayList<>();
 
     LeaderSteps(Raft raft) {
@@ -140,7 +143,7 @@ final class LeaderSteps {
             if (replaced == null) {
                 replaced = entries.toArray(new Entry[0]);
             }
-            replaced[i] = Entry.proposal(EntryType.NORMAL, null);
+            replaced[i] = Entry.proposal(EntryType.NORMAL, /* data= */ null);
         }
         return replaced == null ? entries : Arrays.asList(replaced);
     }
@@ -190,7 +193,8 @@ final class LeaderSteps {
     /**
      * Appends proposals to the log in the current term. Returns false if too much is uncommitted.
      * The leader also acknowledges the entries to itself. {@link Raft#send} holds that message back
-     * until they are stored. With a {@link NodeOutput}, {@link #storedOwn} takes its place.
+     * until they are stored. If the application uses a {@link NodeOutput}, a call of {@link
+     * #storedOwn} replaces that message.
      */
     boolean appendEntries(List<Entry> proposals) {
         long payload = EntryList.payloadSize(proposals);
@@ -206,6 +210,8 @@ final class LeaderSteps {
         for (int i = 0; i < proposals.size(); i++) {
             Entry entry = proposals.get(i);
             lastIndex++;
+            // An entry that was created here with the right term and index needs no copy. A decoded
+            // ("contiguous") entry always gets one.
             boolean isPlaced =
                     entry.index() == lastIndex
                             && entry.term() == raft.term
@@ -225,7 +231,8 @@ final class LeaderSteps {
     }
 
     /**
-     * If nothing is uncommitted, a proposal of any size fits. Entries without payload always fit.
+     * Whether a payload stays within the limit for uncommitted entries. If nothing is uncommitted,
+     * a proposal of any size fits. Entries without payload always fit.
      */
     private boolean fitsUncommitted(long payload) {
         return raft.uncommittedSize == 0
@@ -239,7 +246,7 @@ final class LeaderSteps {
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
             if (members.id(i) != raft.id) {
-                maybeSendAppend(members.id(i), members.at(i), true);
+                maybeSendAppend(members.id(i), members.at(i), /* sendIfEmpty= */ true);
             }
         }
     }
@@ -248,8 +255,8 @@ final class LeaderSteps {
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
             if (members.id(i) != raft.id) {
-                boolean isNews = !raft.leaderShortcuts.commitsByItself(members.at(i));
-                maybeSendAppend(members.id(i), members.at(i), isNews);
+                boolean needsCommitIndex = !raft.leaderShortcuts.commitsByItself(members.at(i));
+                maybeSendAppend(members.id(i), members.at(i), needsCommitIndex);
             }
         }
     }
@@ -264,7 +271,8 @@ final class LeaderSteps {
         if (progress.isPaused()) {
             return false;
         }
-        // Allow empty appends even if the window is full. Otherwise we would never notice that
+        // Allow empty appends even if the window (the limit for unanswered appends) is full.
+        // Otherwise we would never notice that
         // messages were lost.
         boolean hasRoom =
                 progress.state() != ReplicationState.REPLICATE || !progress.isWindowFull();
@@ -274,6 +282,8 @@ final class LeaderSteps {
             prevTerm = raft.log.term(progress.next() - 1);
             entries = hasRoom ? entriesFor(progress, sendIfEmpty) : List.of();
         } catch (StorageException e) {
+            // The entries were compacted. The storage may still have them elsewhere, which saves a
+            // snapshot.
             RaftStorage.OlderEntries older =
                     progress.isRecentActive()
                             ? raft.config
@@ -302,9 +312,9 @@ final class LeaderSteps {
     }
 
     /**
-     * The entries to send. If they were compacted, the member needs a snapshot. With {@code
-     * sendIfEmpty}, this throws, and the caller sends one. Otherwise nothing has to be sent now, so
-     * this returns an empty list.
+     * Returns the entries to send. If they were compacted and {@code sendIfEmpty} is set, this
+     * throws, so that the caller sends older entries or a snapshot. Without {@code sendIfEmpty},
+     * nothing has to be sent now, so this returns an empty list instead.
      */
     private List<Entry> entriesFor(Progress progress, boolean sendIfEmpty) throws StorageException {
         try {
@@ -397,7 +407,7 @@ final class LeaderSteps {
         if (progress.state() == ReplicationState.REPLICATE) {
             progress.becomeProbe();
         }
-        maybeSendAppend(m.from(), progress, true);
+        maybeSendAppend(m.from(), progress, /* sendIfEmpty= */ true);
     }
 
     /**
@@ -412,9 +422,11 @@ final class LeaderSteps {
     }
 
     private void appendAccepted(long from, long index, Progress progress) {
-        // While we probe, a response without news counts too: it shows where the logs agree.
-        boolean news = progress.maybeUpdate(index);
-        if (!news && !(progress.match() == index && progress.state() == ReplicationState.PROBE)) {
+        // While we probe, a response that only repeats the match index counts too: it shows where
+        // the logs agree.
+        boolean hasAdvanced = progress.maybeUpdate(index);
+        if (!hasAdvanced
+                && !(progress.match() == index && progress.state() == ReplicationState.PROBE)) {
             return;
         }
         switch (progress.state()) {
@@ -437,14 +449,14 @@ final class LeaderSteps {
         } else if (!own
                 && progress.canBumpCommit(raft.log.committed())
                 && !raft.leaderShortcuts.commitsByItself(progress)) {
-            maybeSendAppend(from, progress, true);
+            maybeSendAppend(from, progress, /* sendIfEmpty= */ true);
         }
         if (own) {
             raft.leaderShortcuts.stored(index);
         } else {
             boolean sent = true;
             while (sent) {
-                sent = maybeSendAppend(from, progress, false);
+                sent = maybeSendAppend(from, progress, /* sendIfEmpty= */ false);
             }
         }
         if (from == raft.leadTransferee && progress.match() == raft.log.lastIndex()) {
@@ -470,8 +482,9 @@ final class LeaderSteps {
         progress.setFlowPaused(false);
         if (U64.lt(progress.match(), raft.log.lastIndex())
                 || progress.state() == ReplicationState.PROBE) {
-            maybeSendAppend(m.from(), progress, true);
+            maybeSendAppend(m.from(), progress, /* sendIfEmpty= */ true);
         }
+        // Reads are numbered, and a heartbeat's context has the number of the last read before it.
         long position = U64.min(ReadOnly.positionIn(m.context()), raft.readOnly.position());
         raft.leaderShortcuts.stepHeartbeatResponse(m, progress, position);
         if (raft.config.readOnlyOption() != ReadOnlyOption.SAFE || m.context().isEmpty()) {
@@ -520,7 +533,7 @@ final class LeaderSteps {
             raft.out.debug("%x is learner. Ignored transferring leadership", raft.id);
             return;
         }
-        long transferee = m.from();
+        long transferee = m.from(); // this message names the wanted leader as its sender
         long previous = raft.leadTransferee;
         if (previous != Raft.NONE) {
             if (previous == transferee) {
@@ -551,7 +564,7 @@ final class LeaderSteps {
                     "%x sends MsgTimeoutNow to %x immediately as %x already has up-to-date log",
                     raft.id, transferee, transferee);
         } else {
-            maybeSendAppend(transferee, progress, true);
+            maybeSendAppend(transferee, progress, /* sendIfEmpty= */ true);
         }
     }
 
@@ -576,8 +589,9 @@ final class LeaderSteps {
 
     /**
      * Whether this leader is the only voter. A removed or demoted leader continues for a while, and
-     * the one remaining voter may already have elected itself. So such a leader must ask. etcd does
-     * not check who the only voter is, and responds with an outdated index in this case.
+     * the one remaining voter may already have elected itself. So such a leader must ask that
+     * voter. etcd does not check who the only voter is, and responds with an outdated index in this
+     * case.
      */
     private boolean decidesAlone() {
         JointConfig voters = raft.tracker.config().voters();
@@ -591,7 +605,8 @@ final class LeaderSteps {
     /**
      * Starts a round of heartbeats that confirms a read, or responds at once with lease-based
      * reads. A request of this leader with {@code reject} set comes from {@link
-     * RawNode#confirmLeadership}, and need not wait for declared entries.
+     * RawNode#confirmLeadership}, and need not wait for the entries that followers may commit by
+     * themselves ({@link LeaderShortcuts#declared}).
      */
     private void confirmRead(Message m) {
         if (raft.config.readOnlyOption() == ReadOnlyOption.LEASE_BASED) {
@@ -645,7 +660,7 @@ final class LeaderSteps {
             ProgressMap members = raft.tracker.progress();
             for (int i = 0; i < members.size(); i++) {
                 if (members.id(i) != raft.id) {
-                    maybeSendAppend(members.id(i), members.at(i), false);
+                    maybeSendAppend(members.id(i), members.at(i), /* sendIfEmpty= */ false);
                 }
             }
         }

@@ -9,8 +9,9 @@ import org.jspecify.annotations.Nullable;
  * its files; tests use it as the only storage. Thread-safe, because the log writer appends while
  * the node reads.
  *
- * <p>Appending writes one array slot per entry. Growing and compacting copy nothing (see {@link
- * EntryChunks}). Older entries can be {@linkplain #pack packed}.
+ * <p>Appending writes one array slot per entry. Growing and compacting copy no entries (see {@link
+ * EntryChunks}). Older entries can be {@linkplain #pack packed}, which means that they are kept as
+ * encoded bytes instead of objects.
  */
 public final class MemoryStorage implements RaftStorage {
     private HardState hardState = HardState.EMPTY;
@@ -32,7 +33,10 @@ public final class MemoryStorage implements RaftStorage {
     /** Lets one thread at a time pack. Taken before this object's monitor. */
     private final Object packing = new Object();
 
-    /** How often entries were dropped or replaced. */
+    /**
+     * How often entries were dropped or replaced. {@link #pack} uses this to notice such a change
+     * while it copies.
+     */
     private long removals;
 
     /** Creates an empty log whose first index is 1. */
@@ -102,6 +106,7 @@ public final class MemoryStorage implements RaftStorage {
                 : recent.get(position - packed.count()).term();
     }
 
+    /** Converts a log index to a position, which is 0 for the first available entry. */
     private int position(long index) {
         return (int) (index - compactedIndex - 1);
     }
@@ -205,8 +210,8 @@ public final class MemoryStorage implements RaftStorage {
     }
 
     /**
-     * The index before the newest entries that together take at most {@code bytesMax} bytes and are
-     * not {@linkplain #pack packed}.
+     * The index up to which entries must be {@linkplain #pack packed} so that the unpacked ones
+     * take at most {@code bytesMax} bytes.
      */
     public synchronized long beforeNewest(long bytesMax) {
         int older = 0;
@@ -224,26 +229,27 @@ public final class MemoryStorage implements RaftStorage {
     public void pack(long index) {
         synchronized (packing) {
             PackedEntries.Room room;
-            int wanted;
+            int countToPack;
             long removalsBefore;
             synchronized (this) {
-                wanted =
+                countToPack =
                         (int)
                                 Math.max(
                                         0,
                                         Math.min(index, last()) - compactedIndex - packed.count());
-                if (wanted == 0) {
+                if (countToPack == 0) {
                     return;
                 }
-                room = packed.reserve(recent.slice(0, wanted, Long.MAX_VALUE));
+                room = packed.reserve(recent.slice(0, countToPack, Long.MAX_VALUE));
                 removalsBefore = removals;
             }
             room.fill();
             synchronized (this) {
-                // Otherwise the entries stay as they are, until the next call.
+                // If entries were dropped or replaced meanwhile, the copy may be outdated. Then
+                // nothing is packed until the next call.
                 if (removals == removalsBefore) {
                     packed.add(room);
-                    recent.drop(wanted);
+                    recent.drop(countToPack);
                 }
             }
         }
@@ -268,17 +274,17 @@ public final class MemoryStorage implements RaftStorage {
                             + ")");
         }
         removals++;
-        int last = position(index);
-        compactedTerm = termAt(last);
+        int lastDropped = position(index);
+        compactedTerm = termAt(lastDropped);
         compactedIndex = index;
-        int packedOnes = Math.min(last + 1, packed.count());
-        packed.drop(packedOnes);
-        recent.drop(last + 1 - packedOnes);
+        int packedDropped = Math.min(lastDropped + 1, packed.count());
+        packed.drop(packedDropped);
+        recent.drop(lastDropped + 1 - packedDropped);
     }
 
     /**
      * Appends entries. If they overlap with existing ones, they replace those and everything after
-     * them. Those that {@link #compact} has already dropped are skipped.
+     * them. New entries at indexes that {@link #compact} has already dropped are skipped.
      *
      * @throws RaftFatalError if there is a gap
      */

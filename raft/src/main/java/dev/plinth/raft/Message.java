@@ -4,9 +4,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A raft message ({@code raftpb.Message}) between members, or between a node and its own workers.
- * Immutable; entries and bytes are shared, never copied. The {@link #type()} determines which
- * fields are used; the others are zero.
+ * A raft message ({@code raftpb.Message}) between members, or between a node and its own workers,
+ * which store and apply its entries. Immutable; entries and bytes are shared, never copied. The
+ * {@link #type()} determines which fields are used; the others are zero.
  */
 public final class Message {
     private final MessageType type;
@@ -81,7 +81,10 @@ public final class Message {
         return term;
     }
 
-    /** Term of the entry at {@link #index()}. In a rejection, the term of the entry at the hint. */
+    /**
+     * Term of the entry at {@link #index()}. In a rejected append, the term of the entry at {@link
+     * #rejectHint()}.
+     */
     public long logTerm() {
         return logTerm;
     }
@@ -112,7 +115,9 @@ public final class Message {
         return rejectHint;
     }
 
-    /** Empty when absent. */
+    /**
+     * Bytes that identify a read, or mark the vote request of a leader transfer; empty if absent.
+     */
     public Bytes context() {
         return context;
     }
@@ -304,7 +309,7 @@ public final class Message {
             return this;
         }
 
-        /** Begins another message in a builder that is clear. */
+        /** Begins another message. The builder must be new or cleared. */
         Builder type(MessageType newType) {
             type = newType;
             return this;
@@ -322,7 +327,10 @@ public final class Message {
             entries(List.of()).responses(List.of()).snapshot(null).context(Bytes.EMPTY);
         }
 
-        /** For the decoder, which learns the type only after it has created the builder. */
+        /**
+         * Builds the message with another type. The decoder learns the type only after it has
+         * created the builder.
+         */
         Message build(MessageType decodedType) {
             return new Message(this, decodedType);
         }

@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class MessageCodec {
     /**
-     * Responses never contain further responses. We accept one more level than necessary, just to
-     * have a limit.
+     * How deeply messages may be nested in the field {@code responses}. Real responses contain no
+     * further ones, so this is one level more than necessary.
      */
     private static final int NESTING_MAX = 2;
 
     /**
-     * Size of a buffer for everything but payloads. The ten scalars need the most: up to 11 bytes
-     * each, for a tag and a varint. So there is room to spare.
+     * Size of a buffer for the parts of a message other than the entries' payloads. The ten scalar
+     * fields need up to 11 bytes each, for a tag and a varint, so there is room to spare.
      */
     private static final int SCRATCH_SIZE = 13 * 11;
 
@@ -40,12 +40,12 @@ final class MessageCodec {
         if (snapshot != null) {
             size += Wire.lengthDelimitedSize(snapshot.encodedSize(form));
         }
-        size += writesZeros || m.reject() ? 2 : 0;
+        size += writesZeros || m.reject() ? 2 : 0; // a tag and a boolean
         size += scalarSize(m.rejectHint(), writesZeros);
         if (!m.context().isEmpty()) {
             size += Wire.lengthDelimitedSize(m.context().length());
         }
-        size += scalarSize(m.vote(), false);
+        size += scalarSize(m.vote(), /* writesZeros= */ false);
         for (int i = 0; i < m.responses().size(); i++) {
             Message response = m.responses().get(i);
             size += Wire.lengthDelimitedSize(size(response, form));
@@ -67,7 +67,7 @@ final class MessageCodec {
         List<Entry> entries = m.entries();
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
-            pos = Wire.putLength(dst, pos, 7, entry.encodedSize());
+            pos = Wire.putLength(dst, pos, /* field= */ 7, entry.encodedSize());
             pos = entry.writeTo(dst, pos);
         }
         return writeAfterEntries(m, dst, pos, form);
@@ -80,7 +80,7 @@ final class MessageCodec {
         List<Entry> entries = m.entries();
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
-            int pos = Wire.putLength(scratch, 0, 7, entry.encodedSize());
+            int pos = Wire.putLength(scratch, 0, /* field= */ 7, entry.encodedSize());
             if (entry.isContiguous()) {
                 Bytes encoded = entry.encoded();
                 sink.copy(scratch, 0, pos);
@@ -97,7 +97,7 @@ final class MessageCodec {
         sink.copy(tail, 0, writeAfterEntries(m, tail, 0, form));
     }
 
-    /** Size of everything up to the last entry. */
+    /** Size of all fields from the type through the last entry. */
     private static int sizeThroughEntries(Message m, WireForm form) {
         boolean writesZeros = form == WireForm.V3_5;
         int size = Wire.fieldSize(m.type().number());
@@ -115,38 +115,39 @@ final class MessageCodec {
 
     private static int writeBeforeEntries(Message m, byte[] dst, int pos, WireForm form) {
         boolean writesZeros = form == WireForm.V3_5;
-        pos = Wire.putField(dst, pos, 1, TermProposal.typeOnWire(m).number());
-        pos = putScalar(dst, pos, 2, m.to(), writesZeros);
-        pos = putScalar(dst, pos, 3, m.from(), writesZeros);
-        pos = putScalar(dst, pos, 4, m.term(), writesZeros);
-        pos = putScalar(dst, pos, 5, m.logTerm(), writesZeros);
-        return putScalar(dst, pos, 6, m.index(), writesZeros);
+        // A proposal that is bound to one term is encoded with another type.
+        pos = Wire.putField(dst, pos, /* field= */ 1, TermProposal.typeOnWire(m).number());
+        pos = putScalar(dst, pos, /* field= */ 2, m.to(), writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 3, m.from(), writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 4, m.term(), writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 5, m.logTerm(), writesZeros);
+        return putScalar(dst, pos, /* field= */ 6, m.index(), writesZeros);
     }
 
     private static int writeAfterEntries(Message m, byte[] dst, int pos, WireForm form) {
         boolean writesZeros = form == WireForm.V3_5;
-        pos = putScalar(dst, pos, 8, m.commit(), writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 8, m.commit(), writesZeros);
         Snapshot snapshot = snapshotToWrite(m, writesZeros);
         if (snapshot != null) {
-            pos = Wire.putLength(dst, pos, 9, snapshot.encodedSize(form));
+            pos = Wire.putLength(dst, pos, /* field= */ 9, snapshot.encodedSize(form));
             pos = snapshot.writeTo(dst, pos, form);
         }
-        pos = putScalar(dst, pos, 10, m.reject() ? 1 : 0, writesZeros);
-        pos = putScalar(dst, pos, 11, m.rejectHint(), writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 10, m.reject() ? 1 : 0, writesZeros);
+        pos = putScalar(dst, pos, /* field= */ 11, m.rejectHint(), writesZeros);
         if (!m.context().isEmpty()) {
             pos =
                     Wire.putBytes(
                             dst,
                             pos,
-                            12,
+                            /* field= */ 12,
                             m.context().array(),
                             m.context().offset(),
                             m.context().length());
         }
-        pos = putScalar(dst, pos, 13, m.vote(), false);
+        pos = putScalar(dst, pos, /* field= */ 13, m.vote(), /* writesZeros= */ false);
         for (int i = 0; i < m.responses().size(); i++) {
             Message response = m.responses().get(i);
-            pos = Wire.putLength(dst, pos, 14, size(response, form));
+            pos = Wire.putLength(dst, pos, /* field= */ 14, size(response, form));
             pos = write(response, dst, pos, form);
         }
         return pos;
@@ -157,24 +158,25 @@ final class MessageCodec {
     }
 
     static Message decode(byte[] array, int offset, int length) throws RaftDecodeException {
-        return decode(new WireReader(array, offset, length, NAME), array, 0);
+        return decode(new WireReader(array, offset, length, NAME), array, /* depth= */ 0);
     }
 
     private static Message decode(WireReader in, byte[] array, int depth)
             throws RaftDecodeException {
+        // The builder's type is a placeholder for the decoded one.
         return decode(in, array, Message.of(MessageType.HUP), depth);
     }
 
     /**
-     * Decodes a message with a builder that must be clear. {@code depth} is 0, except for responses
-     * nested in another message.
+     * Decodes a message with the builder {@code m}, which must be new or cleared. {@code depth} is
+     * 0, except for responses nested in another message.
      */
     static Message decode(WireReader in, byte[] array, Message.Builder m, int depth)
             throws RaftDecodeException {
         if (depth > NESTING_MAX) {
             throw new RaftDecodeException("raftpb.Message: responses nested deeper than " + depth);
         }
-        MessageType type = MessageType.HUP;
+        MessageType type = MessageType.HUP; // number 0, the default if the field is absent
         List<Entry> entries = List.of();
         List<Message> responses = List.of();
         while (in.next()) {
@@ -208,7 +210,10 @@ final class MessageCodec {
         return m.build(TermProposal.typeOf(type, m));
     }
 
-    /** Adds an element. Most lists end with none or one, and need no list that can grow. */
+    /**
+     * Returns the list with one more element; may modify {@code list}. Most lists never get a
+     * second element, so only that one creates a list that can grow.
+     */
     private static <T> List<T> with(List<T> list, T element) {
         if (list.isEmpty()) {
             return List.of(element);

@@ -7,12 +7,14 @@ package dev.plinth.raft;
 public final class MessageParser {
     private final byte[] array;
     private final WireReader in;
+
+    /** Its type is a placeholder for that of each decoded message. */
     private final Message.Builder builder = Message.of(MessageType.HUP);
 
     /** Creates a parser for the messages that the caller puts at the start of this array. */
     public MessageParser(byte[] array) {
         this.array = array;
-        this.in = new WireReader(array, 0, 0, MessageCodec.NAME);
+        this.in = new WireReader(array, /* offset= */ 0, /* length= */ 0, MessageCodec.NAME);
     }
 
     /**
@@ -24,6 +26,6 @@ public final class MessageParser {
     public Message parse(int length) throws RaftDecodeException {
         in.restart(length);
         builder.clear();
-        return MessageCodec.decode(in, array, builder, 0);
+        return MessageCodec.decode(in, array, builder, /* depth= */ 0);
     }
 }

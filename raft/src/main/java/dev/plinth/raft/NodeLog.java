@@ -7,7 +7,7 @@ package dev.plinth.raft;
  *
  * <p>Formats: {@code %d} is an unsigned number, {@code %x} an id in hexadecimal, {@code %s}
  * anything else. The lines must look like etcd's, which has unsigned numbers everywhere; {@link
- * String#format} cannot print these.
+ * String#format} cannot print unsigned numbers.
  */
 final class NodeLog {
     private final RaftLogger logger;

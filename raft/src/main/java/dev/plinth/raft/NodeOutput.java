@@ -9,9 +9,9 @@ import org.jspecify.annotations.Nullable;
  * piece. The rules are the same as for a Ready, but the node and its workers exchange no responses
  * and share no lists of messages, so a small batch makes only a few objects.
  *
- * <p>While {@link RawNode#hasReady}, call all methods named {@code take...}, in their order here,
- * and give the node no input in between. Only for the thread that owns the node. What is returned
- * is immutable.
+ * <p>While {@link RawNode#hasReady}, call all methods named {@code take...}, in the order in which
+ * they are declared here, and give the node no input in between. Only for the thread that owns the
+ * node. All returned objects are immutable.
  */
 public final class NodeOutput {
     private final Raft raft;
@@ -28,7 +28,7 @@ public final class NodeOutput {
         return !raft.messages().isEmpty()
                 || hasAppend()
                 || raft.log.committed() != takenHardState.commit()
-                || raft.log.hasNextCommitted(false)
+                || raft.log.hasNextCommitted(/* allowUnstable= */ false)
                 || hasNewSoftState()
                 || !raft.readStates().isEmpty();
     }
@@ -72,8 +72,8 @@ public final class NodeOutput {
 
     /**
      * A {@link MessageType#STORAGE_APPEND} for the worker that stores the log; null if there is
-     * none. It has the hard state even if that is unchanged. Do not deliver its responses, but call
-     * {@link #stored}.
+     * none. It has the hard state even if that is unchanged. Once it is stored, call {@link
+     * #stored} instead of delivering its {@link Message#responses}.
      */
     public @Nullable Message takeAppend() {
         if (!hasAppend()) {
@@ -90,8 +90,8 @@ public final class NodeOutput {
                         .snapshot(raft.log.nextUnstableSnapshot())
                         .responses(take(raft.messagesAfterAppend()));
         if (unstable.hasEntries()) {
-            // Even a write without entries confirms the end of the log, because the node ignores
-            // the confirmations of earlier terms.
+            // Name the last entry of the log even if this write has no entries. The write that had
+            // them may be from an earlier term, whose confirmation the node ignores.
             append.index(raft.log.lastIndex()).logTerm(raft.log.lastTerm());
         }
         unstable.acceptInProgress();
@@ -115,15 +115,17 @@ public final class NodeOutput {
      * afterwards.
      */
     public List<Entry> takeCommitted() {
-        List<Entry> entries = raft.log.nextCommitted(false);
+        List<Entry> entries = raft.log.nextCommitted(/* allowUnstable= */ false);
         if (!entries.isEmpty()) {
             raft.log.acceptApplying(
-                    entries.getLast().index(), EntryList.encodedSize(entries), false);
+                    entries.getLast().index(),
+                    EntryList.encodedSize(entries),
+                    /* allowUnstable= */ false);
         }
         return entries;
     }
 
-    /** Adds the messages that may be sent to other members at once. */
+    /** Adds to {@code outgoing} the messages that may be sent to other members at once. */
     public void takeMessages(List<Message> outgoing) {
         List<Message> messages = raft.messages();
         for (int i = 0; i < messages.size(); i++) {
@@ -150,7 +152,8 @@ public final class NodeOutput {
         }
         Snapshot snapshot = append.snapshot();
         if (append.term() != raft.term) {
-            // A later write may be in progress that changes the end of the log again.
+            // Do not count the entries as stored: a write of a later term may be about to replace
+            // them.
             if (snapshot != null) {
                 raft.appliedSnapshot(snapshot);
             }
@@ -159,10 +162,11 @@ public final class NodeOutput {
                 raft.leader().storedOwn(append.index());
             }
             raft.stored(append);
-            raft.advanceShortcuts();
+            raft.advanceShortcuts(); // a follower may now commit entries or complete reads
         }
     }
 
+    /** Delivers a candidate's vote for itself, which had to wait until it was stored. */
     private void stepOwn(Message vote) {
         try {
             raft.step(vote);

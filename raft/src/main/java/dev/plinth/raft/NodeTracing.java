@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reports each state change of a raft node to its {@link RaftTracer}, if there is one, so that a
  * run can be checked against the TLA+ model of raft. The model has no pre-votes, so we do not
- * report them. It treats heartbeats as appends without entries.
+ * report them. The model treats heartbeats as appends without entries.
  */
 final class NodeTracing {
     private final Raft raft;
@@ -34,31 +34,31 @@ final class NodeTracing {
     }
 
     void becameFollower() {
-        emit(TraceEvent.Name.BECOME_FOLLOWER, null, null);
+        emit(TraceEvent.Name.BECOME_FOLLOWER, /* message= */ null, /* change= */ null);
     }
 
     void becameCandidate() {
-        emit(TraceEvent.Name.BECOME_CANDIDATE, null, null);
+        emit(TraceEvent.Name.BECOME_CANDIDATE, /* message= */ null, /* change= */ null);
     }
 
     void becameLeader() {
-        emit(TraceEvent.Name.BECOME_LEADER, null, null);
+        emit(TraceEvent.Name.BECOME_LEADER, /* message= */ null, /* change= */ null);
     }
 
     void committed() {
-        emit(TraceEvent.Name.COMMIT, null, null);
+        emit(TraceEvent.Name.COMMIT, /* message= */ null, /* change= */ null);
     }
 
     void readyTaken() {
-        emit(TraceEvent.Name.READY, null, null);
+        emit(TraceEvent.Name.READY, /* message= */ null, /* change= */ null);
     }
 
     void appliedConfChange(ConfChangeV2 change) {
-        emit(TraceEvent.Name.APPLY_CONF_CHANGE, null, change);
+        emit(TraceEvent.Name.APPLY_CONF_CHANGE, /* message= */ null, change);
     }
 
     void changedConf(ConfChangeV2 change) {
-        emit(TraceEvent.Name.CHANGE_CONF, null, change);
+        emit(TraceEvent.Name.CHANGE_CONF, /* message= */ null, change);
     }
 
     /**
@@ -71,7 +71,7 @@ final class NodeTracing {
         }
         for (Entry entry : entries) {
             if (entry.type() == EntryType.NORMAL) {
-                emit(TraceEvent.Name.REPLICATE, null, null);
+                emit(TraceEvent.Name.REPLICATE, /* message= */ null, /* change= */ null);
             }
         }
     }
@@ -81,12 +81,14 @@ final class NodeTracing {
             return;
         }
         switch (m.type()) {
-            case APP, HEARTBEAT -> emit(TraceEvent.Name.SEND_APPEND_ENTRIES_REQUEST, m, null);
+            case APP, HEARTBEAT ->
+                    emit(TraceEvent.Name.SEND_APPEND_ENTRIES_REQUEST, m, /* change= */ null);
             case APP_RESP, HEARTBEAT_RESP ->
-                    emit(TraceEvent.Name.SEND_APPEND_ENTRIES_RESPONSE, m, null);
-            case SNAP -> emit(TraceEvent.Name.SEND_SNAPSHOT, m, null);
-            case VOTE -> emit(TraceEvent.Name.SEND_REQUEST_VOTE_REQUEST, m, null);
-            case VOTE_RESP -> emit(TraceEvent.Name.SEND_REQUEST_VOTE_RESPONSE, m, null);
+                    emit(TraceEvent.Name.SEND_APPEND_ENTRIES_RESPONSE, m, /* change= */ null);
+            case SNAP -> emit(TraceEvent.Name.SEND_SNAPSHOT, m, /* change= */ null);
+            case VOTE -> emit(TraceEvent.Name.SEND_REQUEST_VOTE_REQUEST, m, /* change= */ null);
+            case VOTE_RESP ->
+                    emit(TraceEvent.Name.SEND_REQUEST_VOTE_RESPONSE, m, /* change= */ null);
             default -> {}
         }
     }
@@ -96,12 +98,14 @@ final class NodeTracing {
             return;
         }
         switch (m.type()) {
-            case APP, HEARTBEAT -> emit(TraceEvent.Name.RECEIVE_APPEND_ENTRIES_REQUEST, m, null);
+            case APP, HEARTBEAT ->
+                    emit(TraceEvent.Name.RECEIVE_APPEND_ENTRIES_REQUEST, m, /* change= */ null);
             case APP_RESP, HEARTBEAT_RESP ->
-                    emit(TraceEvent.Name.RECEIVE_APPEND_ENTRIES_RESPONSE, m, null);
-            case SNAP -> emit(TraceEvent.Name.RECEIVE_SNAPSHOT, m, null);
-            case VOTE -> emit(TraceEvent.Name.RECEIVE_REQUEST_VOTE_REQUEST, m, null);
-            case VOTE_RESP -> emit(TraceEvent.Name.RECEIVE_REQUEST_VOTE_RESPONSE, m, null);
+                    emit(TraceEvent.Name.RECEIVE_APPEND_ENTRIES_RESPONSE, m, /* change= */ null);
+            case SNAP -> emit(TraceEvent.Name.RECEIVE_SNAPSHOT, m, /* change= */ null);
+            case VOTE -> emit(TraceEvent.Name.RECEIVE_REQUEST_VOTE_REQUEST, m, /* change= */ null);
+            case VOTE_RESP ->
+                    emit(TraceEvent.Name.RECEIVE_REQUEST_VOTE_RESPONSE, m, /* change= */ null);
             default -> {}
         }
     }

@@ -3,12 +3,14 @@ package dev.plinth.raft;
 /**
  * The additional meaning that a raft message can have between members that use the shortcuts of
  * {@link RaftConfig#oneRoundTrip}. With them, followers commit entries and confirm reads by
- * themselves. Each constant says how it uses the message's fields.
+ * themselves. Each constant says how it uses the message's fields {@link Message#index} ("the
+ * index") and {@link Message#logTerm} ("the log term").
  *
  * <p>The shortcuts add no message type. They set {@link Message#rejectHint}, which etcd's protocol
- * uses only in rejected appends, to one of these numbers. A notice that does not belong to an
- * ordinary message travels as a heartbeat response, which every follower and candidate of etcd
- * ignores. So a notice is harmless even if its receiver was replaced by an etcd a moment ago.
+ * uses only in rejected appends, to the number of one of these constants. A notice that does not
+ * belong to an ordinary message travels as a heartbeat response, which every follower and candidate
+ * of etcd ignores. So a notice is harmless even if its receiver was replaced by an etcd a moment
+ * ago.
  */
 enum Notice {
     /** An ordinary message. */
@@ -25,9 +27,10 @@ enum Notice {
     ACCEPTANCE(2),
 
     /**
-     * From the leader: followers may commit up to the index, which it has stored. They must first
-     * have applied the entry that the log term names, because it may change the configuration. As a
-     * response to {@link #READ}, it has the read's context and the leader's commit index.
+     * From the leader: followers may commit up to the index, which it has stored. The log term
+     * holds the index of an entry that they must have applied first, because it may change the
+     * configuration. As a response to {@link #READ}, it has the read's context and the leader's
+     * commit index.
      */
     LEADER_STORED(3),
 
@@ -37,7 +40,10 @@ enum Notice {
      */
     STORED(4),
 
-    /** From a follower that confirms a read, to the voters other than the leader. */
+    /**
+     * From a follower that confirms a read: it asks the voters other than the leader what they have
+     * stored.
+     */
     QUESTION(5),
 
     /**
@@ -46,10 +52,15 @@ enum Notice {
      */
     READ(6),
 
-    /** Like {@link #READ}, but the sender may not complete it soon, so the leader asks too. */
+    /**
+     * Like {@link #READ}, but the sender might not complete the read soon, so the leader also
+     * confirms it in the ordinary way.
+     */
     READ_BOTH_WAYS(7);
 
-    /** The leader declares nothing, because a voter does not keep up. */
+    /**
+     * The leader sends no {@link #LEADER_STORED} for new entries, because a voter does not keep up.
+     */
     static final long VOTER_IS_BEHIND = 1;
 
     /** The leader understands a {@link TermProposal}. */
@@ -89,7 +100,7 @@ enum Notice {
         return to(member, Message.of(carrier()));
     }
 
-    /** Begins a message with this notice to a member, reusing a builder that is clear. */
+    /** Begins a message with this notice to a member, reusing an empty builder. */
     Message.Builder to(long member, Message.Builder builder) {
         return builder.type(carrier()).rejectHint(number).to(member);
     }

@@ -23,13 +23,15 @@ final class PackedEntries {
 
     private final ArrayDeque<byte[]> spareBlocks = new ArrayDeque<>();
 
-    // Two rings with a slot for each entry. Their length is a power of two.
+    // Two rings with a slot for each entry: where its bytes end, and its term. Their length is a
+    // power of two.
     private long[] ends = new long[SLOTS_MIN];
     private long[] terms = new long[SLOTS_MIN];
     private int firstSlot;
     private int count;
 
-    // Like the ends of the entries, these count all bytes that were ever added.
+    // Where the first entry begins and the last one ends. Like the values in "ends", these offsets
+    // count from the first byte that was ever added.
     private long begin;
     private long end;
 
@@ -104,6 +106,7 @@ final class PackedEntries {
      * Adds the entries of a room that is filled. Nothing may have changed since it was reserved.
      */
     void add(Room room) {
+        // Skip the targets that are in the list already.
         for (int i = blocks.size() - blockOf(end); i < room.targets.length; i++) {
             blocks.add(room.target(i));
         }
@@ -120,12 +123,16 @@ final class PackedEntries {
         }
     }
 
-    /** The place for some entries. Nobody reads there, so filling it needs no lock. */
+    /**
+     * The space that is reserved for some entries. Nobody reads there, so filling it needs no lock.
+     */
     static final class Room {
         private final List<Entry> entries;
+
+        /** The blocks to write to. A null stands for a block that is not allocated yet. */
         private final byte[] @Nullable [] targets;
 
-        /** Counts from the start of the first block. */
+        /** Where to write next, counted from the start of the first target. */
         private long position;
 
         private Room(List<Entry> entries, byte[] @Nullable [] targets, int position) {

@@ -35,7 +35,10 @@ final class Progress {
     /** Whether to send nothing before the next response, such as when the window is full. */
     private boolean flowPaused;
 
-    /** Whether the member has accepted the leader's offer of the shortcuts. */
+    /**
+     * Whether the member has accepted the leader's offer of the shortcuts, with which followers
+     * commit entries and confirm reads by themselves.
+     */
     private boolean acceptsShortcuts;
 
     /**
@@ -51,8 +54,8 @@ final class Progress {
     private long reported;
 
     /**
-     * The member has reported after the leader's reads up to this number ({@link ReadOnly}) had
-     * begun.
+     * The number of the last read that had begun before the member's latest report of its stored
+     * index. {@link ReadOnly} numbers the leader's reads.
      */
     private long reportedPosition;
 
@@ -211,6 +214,9 @@ final class Progress {
         sentCommit = index;
     }
 
+    /**
+     * Records an append that was just sent, and pauses sending if no further one may be in flight.
+     */
     void sentEntries(int count, long payloadSize) {
         switch (state) {
             case REPLICATE -> {
@@ -241,7 +247,9 @@ final class Progress {
         acceptsShortcuts = accepts;
     }
 
-    /** Whether the member uses the shortcuts and keeps up, so that notices are of use to it. */
+    /**
+     * Whether the member uses the shortcuts and keeps up, so that their messages are of use to it.
+     */
     boolean takesShortcuts() {
         return acceptsShortcuts && state == ReplicationState.REPLICATE;
     }
@@ -258,7 +266,10 @@ final class Progress {
         reported = U64.max(reported, index);
     }
 
-    /** Records a report that the member made after the reads up to a number had begun. */
+    /**
+     * Records that the member has stored the log up to {@code index}, as it has reported after the
+     * reads up to number {@code position} had begun.
+     */
     void reportedForReads(long position, long index) {
         reportedStored(index);
         reportedPosition = U64.max(reportedPosition, position);
@@ -268,6 +279,7 @@ final class Progress {
         return reported;
     }
 
+    /** Whether the member has reported its stored index since the read with this number began. */
     boolean hasReportedFor(long position) {
         return U64.ge(reportedPosition, position);
     }

@@ -8,26 +8,37 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The state machine behind a {@link RawNode}. It has the node's state and everything that does not
- * depend on its role: terms, role changes and sending. {@link Elections} has the votes, and {@link
- * Reconfiguration} the configuration. {@link FollowerSteps}, {@link CandidateSteps} and {@link
- * LeaderSteps} define how each role handles messages.
+ * depend on its role: terms, role changes and sending. {@link Elections} handles the votes, and
+ * {@link Reconfiguration} the changes of membership. {@link FollowerSteps}, {@link CandidateSteps}
+ * and {@link LeaderSteps} define how each role handles messages.
  *
  * <p>Messages in which this node makes a promise (votes and acknowledgements, including those to
  * itself) are collected separately. They may only be sent after everything appended before them is
  * on stable storage.
  */
 final class Raft {
+    /** The id that stands for no member. */
     static final long NONE = 0;
 
     final RaftConfig config;
+
+    /** The logger for messages to the operator. */
     final NodeLog out;
+
     final long id;
     final RaftLog log;
     final ProgressTracker tracker = new ProgressTracker();
+
+    /** The reads for which this leader is confirming its term. */
     final ReadOnly readOnly = new ReadOnly();
+
     final NodeTracing tracing;
+
+    // With the shortcuts (RaftConfig.oneRoundTrip), followers commit entries and confirm reads by
+    // themselves.
     final LeaderShortcuts leaderShortcuts = new LeaderShortcuts(this);
     final FollowerShortcuts followerShortcuts = new FollowerShortcuts(this);
+
     final Elections elections = new Elections(this);
     final Reconfiguration reconfiguration = new Reconfiguration(this);
 
@@ -65,7 +76,10 @@ final class Raft {
     /** Reads that arrived before this leader's first commit in its term. */
     List<Message> pendingReads = new ArrayList<>();
 
-    /** Null as long as the application uses {@link Ready}. */
+    /**
+     * Receives the node's output directly. It is null as long as the application collects the
+     * output as a {@link Ready}.
+     */
     @Nullable NodeOutput output;
 
     private final Message.Builder composing = Message.of(MessageType.APP);
@@ -88,7 +102,7 @@ final class Raft {
             load(stored.hardState());
         }
         if (config.applied() != 0) {
-            log.appliedTo(config.applied(), 0);
+            log.appliedTo(config.applied(), /* size= */ 0);
         }
         becomeFollower(term, NONE);
         out.info(
@@ -127,7 +141,10 @@ final class Raft {
         return storedTerm == term;
     }
 
-    /** Returns the same object until something changes, because callers ask after every message. */
+    /**
+     * The leader and the role. Returns the same object until one of them changes, because callers
+     * ask after every message.
+     */
     SoftState softState() {
         if (softState.lead() != lead || softState.role() != role) {
             softState = new SoftState(lead, role);
@@ -192,14 +209,17 @@ final class Raft {
         }
     }
 
-    /** A builder for a frequent message. There is only one, so send it before the next call. */
+    /**
+     * Returns a reused builder, for frequent messages. There is only one, so send its message
+     * before the next call.
+     */
     Message.Builder compose(MessageType type) {
         return composing.type(type);
     }
 
     /**
-     * Sends a message. Fills in the sender and, unless this type has its own term, the current
-     * term.
+     * Sends a message. Fills in the sender and, except in messages about votes and in ordinary
+     * forwarded requests, the current term.
      */
     void send(Message.Builder m) {
         if (m.from() == NONE) {
@@ -232,8 +252,8 @@ final class Raft {
     }
 
     /**
-     * Whether a message makes a promise about this node's stored state. A rejection does not, but
-     * it may show a new term, which must be stored first.
+     * Whether a message makes a promise about this node's stored state. This includes rejections:
+     * they promise nothing, but may show a new term, which must be stored first.
      */
     boolean waitsForAppend(MessageType type) {
         return type == MessageType.APP_RESP
@@ -282,8 +302,8 @@ final class Raft {
     }
 
     /**
-     * Keeps the term and the vote, because a pre-candidate has neither made a promise nor received
-     * one.
+     * Starts a pre-vote. Keeps the term and the vote, because a pre-candidate has neither made a
+     * promise nor received one.
      */
     void becomePreCandidate() {
         checkNotFrom(Role.LEADER, "invalid transition [leader -> pre-candidate]");
@@ -352,6 +372,7 @@ final class Raft {
         if (electionElapsed >= config.electionTicks()) {
             electionElapsed = 0;
             if (config.checkQuorum()) {
+                // The log text is etcd's, although this sends no heartbeat.
                 stepLocal(
                         MessageType.CHECK_QUORUM,
                         "error occurred during checking sending heartbeat: %s");
@@ -370,11 +391,14 @@ final class Raft {
         }
     }
 
-    private void stepLocal(MessageType type, String onRefusal) {
+    /**
+     * Handles a message from this node to itself, and logs a refusal with {@code refusalFormat}.
+     */
+    private void stepLocal(MessageType type, String refusalFormat) {
         try {
             step(Message.of(type).from(id).build());
         } catch (RaftException e) {
-            out.debug(onRefusal, e.reason());
+            out.debug(refusalFormat, e.reason());
         }
     }
 
@@ -387,7 +411,10 @@ final class Raft {
         randomizedElectionTicks = ticks;
     }
 
-    /** Whether this member could become leader: it must be a voter with a complete state. */
+    /**
+     * Whether this member could become leader: it must be a voter, and have no snapshot that waits
+     * to be stored.
+     */
     boolean isPromotable() {
         Progress own = tracker.progress().get(id);
         return own != null && !own.isLearner() && !log.unstable().hasSnapshot();
@@ -402,6 +429,7 @@ final class Raft {
     void step(Message m) throws RaftException {
         Notice notice = config.oneRoundTrip() ? Notice.of(m) : Notice.NONE;
         if (notice.standsAlone()) {
+            // The message belongs to the shortcuts alone, and has no meaning in etcd's protocol.
             followerShortcuts.step(notice, m);
             return;
         }
@@ -409,7 +437,7 @@ final class Raft {
         if (m.term() != 0 && m.term() != term) {
             if (U64.gt(m.term(), term)) {
                 if (elections.isLeaseGuarded(m)) {
-                    return;
+                    return; // ignore a candidate while our leader is alive
                 }
                 adoptHigherTerm(m);
             } else {
@@ -475,8 +503,8 @@ final class Raft {
             elections.logVote("rejected", "from", m);
             send(Message.of(MessageType.PRE_VOTE_RESP).to(m.from()).term(term).reject(true));
         } else if (m.type() == MessageType.STORAGE_APPEND_RESP) {
-            // A write from the current term may be in progress that changes the end of the log
-            // again.
+            // Do not count the entries as stored: a write of the current term may be about to
+            // replace them.
             if (m.index() != 0) {
                 out.info(
                         "%x [term: %d] ignored entry appends from a %s message with lower term"
@@ -520,9 +548,14 @@ final class Raft {
 
     void appliedSnapshot(Snapshot snapshot) {
         log.unstable().stableSnapshotTo(snapshot.index());
-        appliedTo(snapshot.index(), 0);
+        appliedTo(snapshot.index(), /* size= */ 0);
     }
 
+    /**
+     * Records that the log is applied up to {@code index}.
+     *
+     * @param size encoded size of the entries that were just applied
+     */
     void appliedTo(long index, long size) {
         long newApplied = U64.max(index, log.applied());
         log.appliedTo(newApplied, size);
@@ -538,7 +571,7 @@ final class Raft {
      * again after each applied entry.
      */
     private void proposeLeavingJoint() {
-        Entry leave = Entry.proposal(EntryType.CONF_CHANGE_V2, null);
+        Entry leave = Entry.proposal(EntryType.CONF_CHANGE_V2, /* data= */ null);
         try {
             step(Message.of(MessageType.PROP).entries(List.of(leave)).build());
             out.info(

@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
  * The settings of a raft node. Time is in ticks and sizes are in bytes, with {@link #NO_LIMIT} for
  * unlimited.
  *
- * @param id this node's id; must not be 0 or the id of a local worker
+ * @param id this node's id; must not be 0 or the id of a local worker (see {@link
+ *     RawNode#isLocalTarget})
  * @param electionTicks how many ticks to wait for a leader before starting an election; the actual
  *     time is random, up to twice as long
  * @param heartbeatTicks number of ticks between heartbeats; less than {@code electionTicks}

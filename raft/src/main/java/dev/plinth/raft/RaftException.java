@@ -36,7 +36,11 @@ public final class RaftException extends Exception {
     private final Reason reason;
 
     public RaftException(Reason reason) {
-        super(reason.text, null, false, false);
+        super(
+                reason.text,
+                /* cause= */ null,
+                /* enableSuppression= */ false,
+                /* writableStackTrace= */ false);
         this.reason = reason;
     }
 

@@ -16,9 +16,16 @@ final class RaftLog {
     private final NodeLog log;
     private final long applyingSizeMax;
     private long committed;
+
+    /** The highest index that was returned for applying. */
     private long applying;
+
     private long applied;
+
+    /** Encoded size of the entries that were returned for applying, and are not applied yet. */
     private long applyingSize;
+
+    /** Whether no more entries are returned until some are applied. */
     private boolean applyingPaused;
 
     RaftLog(RaftStorage storage, long applyingSizeMax, NodeLog log) {
@@ -70,8 +77,8 @@ final class RaftLog {
     }
 
     /**
-     * The term of an entry so close to the end that it cannot have been compacted. Its absence is a
-     * fatal error.
+     * Returns the term of an entry that is so close to the end that it cannot have been compacted.
+     * It is a fatal error if the entry does not exist.
      */
     long lastTerm(long index) {
         try {
@@ -110,7 +117,7 @@ final class RaftLog {
 
     boolean matchTerm(long index, long term) {
         try {
-            // Each new entry is beyond the end, which is no reason for an exception.
+            // Check the end first, so that each new entry does not cost an exception.
             return U64.le(index, lastIndex()) && term(index) == term;
         } catch (StorageException e) {
             return false;
@@ -145,11 +152,12 @@ final class RaftLog {
         if (lo == hi) {
             return List.of();
         }
-        List<Entry> known = unstable.lastView(lo, hi);
-        if (known != null) {
-            return EntryList.limited(known, sizeMax);
+        // Reuse the list if the same range was the last one that was asked for.
+        List<Entry> cached = unstable.lastView(lo, hi);
+        if (cached != null) {
+            return EntryList.limited(cached, sizeMax);
         }
-        long offset = unstable.offset();
+        long offset = unstable.offset(); // the index of the first unstable entry
         if (U64.ge(lo, offset)) {
             return EntryList.limited(unstable.slice(lo, hi), sizeMax);
         }
@@ -263,7 +271,7 @@ final class RaftLog {
     /**
      * Returns the highest index at which both logs may be equal. The other log has {@code term} at
      * {@code index}. Terms never decrease along a log, so entries with a higher term cannot match.
-     * An entry whose term is unknown here might.
+     * An entry whose term is unknown here might match.
      */
     long findConflictByTerm(long index, long term) {
         for (; index != 0; index--) {
@@ -355,7 +363,10 @@ final class RaftLog {
                 && U64.lt(applying, maxAppliableIndex(allowUnstable));
     }
 
-    /** The committed entries to return now. The limit includes those already being applied. */
+    /**
+     * The committed entries to return for applying now. Entries that are already being applied
+     * count towards the size limit.
+     */
     List<Entry> nextCommitted(boolean allowUnstable) {
         if (!hasNextCommitted(allowUnstable)) {
             return List.of();
@@ -369,9 +380,8 @@ final class RaftLog {
     }
 
     /**
-     * Marks entries up to an index as being applied. If they reach the limit, the rest has to wait.
-     * They also count as reaching it if committed entries were left out, because the next one was
-     * too large.
+     * Marks entries up to an index as being applied. Further entries have to wait if the size limit
+     * is reached now, or if committed entries were left out because the next one did not fit.
      */
     void acceptApplying(long index, long size, boolean allowUnstable) {
         if (U64.lt(committed, index)) {

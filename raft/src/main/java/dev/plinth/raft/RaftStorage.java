@@ -55,10 +55,11 @@ public interface RaftStorage {
     record OlderEntries(long previousTerm, List<Entry> entries) {}
 
     /**
-     * Lets a leader send compacted entries instead of a snapshot. This must not wait for a disk:
-     * the leader asks again after the follower's next response.
+     * Returns compacted entries, which a leader can send instead of a snapshot. The default has
+     * none. This must not wait for a disk: the leader asks again after the follower's next
+     * response.
      *
-     * @param follower who needs the entries from {@code lo} on
+     * @param follower id of the member that needs the entries from {@code lo} on
      * @return null if they are gone
      */
     default @Nullable OlderEntries olderEntries(long follower, long lo, long sizeMax) {
@@ -66,8 +67,9 @@ public interface RaftStorage {
     }
 
     /**
-     * Term of a compacted entry; 0 if it is unknown. Without it, a leader probes a follower's
-     * divergent tail entry by entry, and asks for {@link #olderEntries} each time.
+     * Term of a compacted entry; 0 if it is unknown, which is the default. Without these terms, a
+     * leader searches entry by entry for the point where a follower's log differs from its own, and
+     * asks for {@link #olderEntries} each time.
      */
     default long olderTerm(long index) {
         return 0;

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>In synchronous mode, the application does all the work and then calls {@link #advance}. With
  * {@link RaftConfig#asyncStorageWrites}, it passes storing and applying to two workers as messages.
- * These contain the responses that tell the node what is done.
+ * Each such message contains responses, which the application delivers when the work is done.
  *
  * <p>Not thread-safe: a single thread must own it. Everything it returns is immutable and can be
  * used on any thread. If any method throws {@link RaftFatalError}, the member must stop.
@@ -94,15 +94,15 @@ public final class RawNode {
         }
         // This makes sure that the first Ready contains the hard state.
         previousHardState = HardState.EMPTY;
-        raft.becomeFollower(1, Raft.NONE);
+        raft.becomeFollower(/* newTerm= */ 1, Raft.NONE);
         WireForm form = raft.config.wireForm();
         List<Entry> entries = new ArrayList<>();
         for (Peer peer : peers) {
             ConfChange change =
-                    new ConfChange(0, ConfChangeType.ADD_NODE, peer.id(), peer.context());
+                    new ConfChange(/* id= */ 0, ConfChangeType.ADD_NODE, peer.id(), peer.context());
             entries.add(
                     Entry.of(
-                            1,
+                            /* term= */ 1,
                             entries.size() + 1L,
                             EntryType.CONF_CHANGE,
                             Bytes.wrap(change.toBytes(form)),
@@ -167,10 +167,11 @@ public final class RawNode {
     }
 
     /**
-     * Like {@link Entry#proposal(byte[], int, int)}, for the next call of {@link #propose(List)}. A
-     * leader then appends this very object, instead of a copy with its term and index.
+     * Creates an entry like {@link Entry#proposal(byte[], int, int)}, for the next call of {@link
+     * #propose(List)}. On a leader, the entry already has its term and index, so that appending it
+     * needs no copy.
      *
-     * @param position the entry's place in that list
+     * @param position the entry's position in the list for that call, from 0
      */
     public Entry proposal(byte[] data, int offset, int length, int position) {
         if (!isLeader()) {
@@ -222,7 +223,7 @@ public final class RawNode {
         return raft.reconfiguration.applyConfChangeAt(index, change.asV2());
     }
 
-    /** Like {@link #applyConfChange(long, ConfChange)}. */
+    /** Like {@link #applyConfChange(long, ConfChange)}, for several members at once. */
     public ConfState applyConfChange(long index, ConfChangeV2 change) {
         return raft.reconfiguration.applyConfChangeAt(index, change);
     }
@@ -235,7 +236,7 @@ public final class RawNode {
         return raft.reconfiguration.applyConfChange(change.asV2());
     }
 
-    /** Like {@link #applyConfChange(ConfChange)}. */
+    /** Like {@link #applyConfChange(ConfChange)}, for several members at once. */
     public ConfState applyConfChange(ConfChangeV2 change) {
         return raft.reconfiguration.applyConfChange(change);
     }
@@ -273,6 +274,7 @@ public final class RawNode {
         };
     }
 
+    /** Whether the entries have consecutive indexes, starting right after {@code index}. */
     private static boolean followsOn(long index, List<Entry> entries) {
         for (int i = 0; i < entries.size(); i++) {
             if (entries.get(i).index() != index + 1 + i) {
@@ -314,9 +316,10 @@ public final class RawNode {
     }
 
     /**
-     * Call this when this member has applied its own removal. If only one voter remains, it may not
-     * know yet that the removal is committed, so it may still need this member's vote. It gets the
-     * vote even if its log is shorter: of two voters, both have every committed entry.
+     * Call this when this member has applied its own removal. If only one voter remains, that voter
+     * may not know yet that the removal is committed, and may still need this member's vote. After
+     * this call, it gets the vote even if its log is shorter: of two voters, both have every
+     * committed entry.
      */
     public void removed() {
         raft.isRemoved = true;
@@ -346,6 +349,7 @@ public final class RawNode {
      */
     public void confirmLeadership(Bytes context) {
         Message.Builder request = readRequest(context);
+        // On a leader's own request, "reject" means that only the term has to be confirmed.
         stepQuietly(raft.role == Role.LEADER ? request.from(raft.id).reject(true) : request);
     }
 
@@ -354,7 +358,7 @@ public final class RawNode {
         return Message.of(MessageType.READ_INDEX).entries(List.of(request));
     }
 
-    /** For message types that are never rejected. */
+    /** Handles a message of a type that is never rejected. */
     private void stepQuietly(Message.Builder message) {
         try {
             raft.step(message.build());
@@ -409,7 +413,7 @@ public final class RawNode {
 
     /** Returns what to do now, and accepts it: it will not be returned again. */
     public Ready ready() {
-        Ready ready = build(true);
+        Ready ready = build(/* handOver= */ true);
         acceptReady(ready);
         return ready;
     }
@@ -419,7 +423,7 @@ public final class RawNode {
      * input.
      */
     public Ready readyWithoutAccept() {
-        return build(false);
+        return build(/* handOver= */ false);
     }
 
     /**
@@ -439,23 +443,23 @@ public final class RawNode {
         List<Entry> committed = raft.log.nextCommitted(applyUnstable());
         boolean softChanged = !softState.equals(previousSoftState);
         boolean hardChanged = !hardState.isEmpty() && !hardState.equals(previousHardState);
-        HardState changed = hardChanged ? hardState : null;
+        HardState newHardState = hardChanged ? hardState : null;
         return new Ready(
                 softChanged ? softState : null,
-                changed,
+                newHardState,
                 frozen(raft.readStates()),
                 entries,
                 snapshot,
                 committed,
                 asyncStorageWrites
-                        ? asyncMessages(handOver, changed, entries, snapshot, committed)
+                        ? asyncMessages(handOver, newHardState, entries, snapshot, committed)
                         : syncMessages(handOver),
                 hardState.mustSyncAfter(previousHardState, entries.size()));
     }
 
     /**
-     * Returns the list as immutable. After handing out a list, the node starts a new one and never
-     * changes the old one. An empty list is not handed out, so the node keeps using it.
+     * Returns an unmodifiable view of the list. After handing out a list, the node starts a new one
+     * and never changes the old one. An empty list is not handed out, so the node keeps using it.
      */
     private static <T> List<T> frozen(List<T> collected) {
         return collected.isEmpty() ? List.of() : Collections.unmodifiableList(collected);
@@ -471,7 +475,7 @@ public final class RawNode {
             return List.of();
         }
         List<Message> all = collected(handOver);
-        // Those to the node itself are delivered by advance().
+        // Messages to the node itself are delivered by advance().
         for (Message m : afterAppend) {
             if (m.to() != raft.id) {
                 all.add(m);
@@ -540,7 +544,7 @@ public final class RawNode {
     /**
      * The response that tells the node that its log is stored. It confirms the end of the whole
      * log, even if this write contains no entries. The node ignores responses from an earlier term,
-     * so each new term must confirm it again.
+     * so the end of the log must be confirmed again in each new term.
      */
     private Message storageAppendResponse(@Nullable Snapshot snapshot) {
         Message.Builder response =
@@ -567,7 +571,7 @@ public final class RawNode {
      * Accepts the result of {@link #readyWithoutAccept}. The application must now do that work.
      *
      * @throws RaftFatalError in synchronous mode, if {@link #advance} was not called for the
-     *     previous one
+     *     previous Ready
      */
     public void acceptReady(Ready ready) {
         if (ready.softState() != null) {
@@ -666,10 +670,10 @@ public final class RawNode {
     }
 
     /**
-     * On a leader, the highest index that any member may have committed. That is above its own
-     * commit index before its first commit, and whenever {@link RaftConfig#oneRoundTrip} lets
-     * followers go ahead. The next leader may replace such an entry. On other nodes, this is the
-     * commit index.
+     * On a leader, the highest index that any member may have committed. That can be above the
+     * leader's own commit index before its first commit, and whenever {@link
+     * RaftConfig#oneRoundTrip} lets followers commit by themselves. The next leader may replace
+     * such an entry. On other nodes, this is the commit index.
      */
     public long visibleIndex() {
         if (raft.role == Role.LEADER && !raft.leader().hasCommittedInTerm()) {

@@ -8,9 +8,10 @@ import java.util.function.LongUnaryOperator;
 
 /**
  * Tracks the linearizable reads that wait until a raft leader has confirmed its leadership
- * (ReadIndex). Reads are numbered in order of arrival. Each heartbeat carries the number of the
- * last read, and members return it. Once a quorum has returned a number, all reads up to it are
- * confirmed. Numbers never repeat within a term, so an old response cannot confirm a newer read.
+ * (ReadIndex). Reads are numbered in order of arrival, and a read's number is called its
+ * <em>position</em>. Each heartbeat carries the number of the last read, and members return it.
+ * Once a quorum has returned a number, all reads up to it are confirmed. Numbers never repeat
+ * within a term, so an old response cannot confirm a newer read.
  */
 final class ReadOnly {
     /**
@@ -105,7 +106,8 @@ final class ReadOnly {
 
     /** Removes and returns the reads that a quorum has confirmed, in order of arrival. */
     List<Pending> takeConfirmed(JointConfig voters) {
-        // Without any voters, the quorum's number is the highest possible one.
+        // committedIndex finds the highest number that a quorum has returned. Without any voters,
+        // it gives the highest possible number, hence the minimum.
         long confirmed = U64.min(voters.committedIndex(acked), position());
         if (U64.le(confirmed, confirmedCount)) {
             return List.of();

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>With asynchronous storage writes, send the messages immediately. Those addressed to {@link
  * RawNode#LOCAL_APPEND_THREAD} and {@link RawNode#LOCAL_APPLY_THREAD} contain what to store and
- * apply. Each includes the responses to deliver when its work is done. Do not call {@code advance}.
+ * apply. Each of those includes the responses to deliver when its work is done. Do not call {@code
+ * advance}.
  *
  * @param softState null if unchanged
  * @param hardState null if unchanged

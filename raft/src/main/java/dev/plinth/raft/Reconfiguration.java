@@ -35,7 +35,8 @@ final class Reconfiguration {
     }
 
     /**
-     * Takes over the configuration of a restored snapshot. The progress of its members is unknown.
+     * Replaces the log and the configuration with those of a leader's snapshot, and forgets the
+     * progress of all members.
      */
     void restoreFrom(Snapshot snapshot) {
         raft.log.restore(snapshot);

@@ -9,7 +9,7 @@ public enum ReplicationState {
     PROBE("StateProbe"),
     /** Several appends in a row, without waiting for responses. */
     REPLICATE("StateReplicate"),
-    /** Nothing until the snapshot has arrived. */
+    /** No entries are sent until the member has received a snapshot. */
     SNAPSHOT("StateSnapshot");
 
     private final String wireName;

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param metadata its position in the log
  */
 public record Snapshot(@Nullable Bytes data, SnapshotMetadata metadata) {
-    public static final Snapshot EMPTY = new Snapshot(null, SnapshotMetadata.EMPTY);
+    public static final Snapshot EMPTY = new Snapshot(/* data= */ null, SnapshotMetadata.EMPTY);
 
     /** Whether this is an empty snapshot. etcd up to 3.6 sends one in every message. */
     public boolean isEmpty() {
@@ -37,9 +37,11 @@ public record Snapshot(@Nullable Bytes data, SnapshotMetadata metadata) {
      */
     public int writeTo(byte[] dst, int pos, WireForm form) {
         if (data != null) {
-            pos = Wire.putBytes(dst, pos, 1, data.array(), data.offset(), data.length());
+            pos =
+                    Wire.putBytes(
+                            dst, pos, /* field= */ 1, data.array(), data.offset(), data.length());
         }
-        pos = Wire.putLength(dst, pos, 2, metadata.encodedSize(form));
+        pos = Wire.putLength(dst, pos, /* field= */ 2, metadata.encodedSize(form));
         return metadata.writeTo(dst, pos, form);
     }
 

@@ -10,7 +10,8 @@ import dev.plinth.raft.encoding.Wire;
  * @param term term of that entry
  */
 public record SnapshotMetadata(ConfState confState, long index, long term) {
-    public static final SnapshotMetadata EMPTY = new SnapshotMetadata(ConfState.EMPTY, 0, 0);
+    public static final SnapshotMetadata EMPTY =
+            new SnapshotMetadata(ConfState.EMPTY, /* index= */ 0, /* term= */ 0);
 
     int encodedSize(WireForm form) {
         return Wire.lengthDelimitedSize(confState.encodedSize(form))
@@ -19,10 +20,10 @@ public record SnapshotMetadata(ConfState confState, long index, long term) {
     }
 
     int writeTo(byte[] dst, int pos, WireForm form) {
-        pos = Wire.putLength(dst, pos, 1, confState.encodedSize(form));
+        pos = Wire.putLength(dst, pos, /* field= */ 1, confState.encodedSize(form));
         pos = confState.writeTo(dst, pos, form);
-        pos = Wire.putField(dst, pos, 2, index);
-        return Wire.putField(dst, pos, 3, term);
+        pos = Wire.putField(dst, pos, /* field= */ 2, index);
+        return Wire.putField(dst, pos, /* field= */ 3, term);
     }
 
     static SnapshotMetadata decode(WireReader in) throws RaftDecodeException {

@@ -30,7 +30,11 @@ public final class StorageException extends Exception {
     private final Reason reason;
 
     public StorageException(Reason reason) {
-        super(reason.text, null, false, false);
+        super(
+                reason.text,
+                /* cause= */ null,
+                /* enableSuppression= */ false,
+                /* writableStackTrace= */ false);
         this.reason = reason;
     }
 

@@ -4,20 +4,24 @@ import java.util.List;
 
 /**
  * Marks and recognises forwarded raft proposals that may enter the log only in the term in which
- * they were sent. Once a later term has committed an entry without such a proposal, its sender
- * knows that it is lost, and can safely propose it again.
+ * they were sent. If an entry of a later term is committed and the proposal is not in the log
+ * before it, the sender knows that the proposal is lost, and can safely make it again.
  *
- * <p>It is a {@link MessageType#PROP} with a term and a mark. On the wire it has the type of a
- * heartbeat response, like a {@link Notice}, because release 0.4.0 ignores the term of a proposal.
- * A leader that was replaced by that release a moment ago could otherwise append it in a later
- * term.
+ * <p>Such a <em>term proposal</em> is a {@link MessageType#PROP} with a term and a mark. On the
+ * wire it has the type of a heartbeat response, like a {@link Notice}, because Plinth 0.4.0 ignores
+ * the term of a proposal. If the leader's member was downgraded to that release a moment ago, it
+ * could otherwise append the entries in a later term.
  */
 final class TermProposal {
-    /** In {@link Message#rejectHint}. These are the bytes of "term". */
+    /**
+     * The value of {@link Message#rejectHint} that marks a term proposal. These are the bytes of
+     * "term".
+     */
     private static final long MARK = 0x7465726d;
 
     private TermProposal() {}
 
+    /** Creates a term proposal. The node fills in its term when it sends the message. */
     static Message of(long from, List<Entry> entries) {
         return Message.of(MessageType.PROP).from(from).rejectHint(MARK).entries(entries).build();
     }

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param hardState its term, vote and commit index after the step
  * @param role its role
  * @param lastIndex index of its last log entry
- * @param voters voters of the incoming half
- * @param votersOutgoing voters of the outgoing half
+ * @param voters the voters; during a change through a joint configuration, the new ones
+ * @param votersOutgoing the old voters of a joint configuration; otherwise empty
  * @param message the message that was sent or received; null if none was
  * @param change the configuration change; null if there is none
  */

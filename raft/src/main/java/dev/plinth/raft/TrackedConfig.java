@@ -6,7 +6,8 @@ import dev.plinth.raft.quorum.JointConfig;
 /**
  * The voters and learners that a raft node currently uses. {@link ConfState} is the stored form.
  *
- * @param voters one majority, or two during a joint configuration
+ * @param voters one set of voters or, during a joint configuration, two halves: the outgoing (old)
+ *     and the incoming (new) voters
  * @param learners members without a vote; never voters of either half
  * @param learnersNext voters of the outgoing half that will become learners at the end of the joint
  *     configuration
@@ -14,7 +15,7 @@ import dev.plinth.raft.quorum.JointConfig;
  */
 record TrackedConfig(JointConfig voters, IdSet learners, IdSet learnersNext, boolean autoLeave) {
     static final TrackedConfig EMPTY =
-            new TrackedConfig(JointConfig.EMPTY, IdSet.EMPTY, IdSet.EMPTY, false);
+            new TrackedConfig(JointConfig.EMPTY, IdSet.EMPTY, IdSet.EMPTY, /* autoLeave= */ false);
 
     ConfState toConfState() {
         return new ConfState(
@@ -23,7 +24,7 @@ record TrackedConfig(JointConfig voters, IdSet learners, IdSet learnersNext, boo
                 voters.outgoing().toList(),
                 learnersNext.toList(),
                 autoLeave,
-                true);
+                /* autoLeavePresent= */ true);
     }
 
     @Override

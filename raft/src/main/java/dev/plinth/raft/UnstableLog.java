@@ -5,17 +5,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of the raft log that storage has not confirmed yet: the entries from {@code offset} on,
- * possibly preceded by a snapshot. A prefix of it may already have been returned for storing ("in
- * progress"). The offset may be lower than the end of the stored log; the next append then
- * overwrites the end of the stored log.
+ * The part of the raft log that storage has not confirmed yet: the entries from the log index
+ * {@code offset} on, possibly preceded by a snapshot. A prefix of it may already have been returned
+ * for storing ("in progress"). The offset may be lower than the end of the stored log; the next
+ * append then overwrites the end of the stored log.
  *
- * <p>The entries are in a single array. It only grows after the part that was handed out, and
- * truncating creates a new array, so existing views never change. Stored entries stay in their
- * slots, and so in memory, until the array is replaced. One with more than {@link #CAPACITY_KEPT}
- * slots is replaced as soon as less than half of it is in use. Any array is replaced once its
- * stored entries have more than {@link #STORED_BYTES_KEPT} bytes, unless copying the references to
- * the other entries would move even more bytes.
+ * <p>The entries are in a single array. Callers get views of that array. New entries only go after
+ * the existing ones, and truncating creates a new array, so a view never changes. Stored entries
+ * stay in their slots, and so in memory, until the array is replaced. An array with more than
+ * {@link #CAPACITY_KEPT} slots is replaced as soon as less than half of it is in use. Any array is
+ * replaced once its stored entries have more than {@link #STORED_BYTES_KEPT} bytes, unless copying
+ * the references to the other entries would move even more bytes.
  */
 final class UnstableLog {
     private static final int CAPACITY_KEPT = 64;
@@ -26,18 +26,27 @@ final class UnstableLog {
     private @Nullable Snapshot snapshot;
     private boolean snapshotInProgress;
     private Entry[] array = NO_ENTRIES;
+
+    /** The slot of the first unstable entry. */
     private int start;
+
     private int count;
 
-    /** The payload of the entries before {@code start}. */
+    /** The payload size of the stored entries that are still in the array, before {@code start}. */
     private long storedBytes;
 
     private long offset;
+
+    /** The log index of the first entry that was not returned for storing yet. */
     private long offsetInProgress;
 
-    /** The last view of this array. A batch is usually sent, stored and applied as a whole. */
+    /**
+     * The last view of the array, kept for reuse, because a batch is usually sent, stored and
+     * applied as a whole.
+     */
     private List<Entry> view = List.of();
 
+    /** The log index of the first entry in {@link #view}. */
     private long viewIndex;
 
     UnstableLog(long offset, NodeLog log) {
@@ -99,7 +108,7 @@ final class UnstableLog {
                 : array[start + (int) (index - offset)].term();
     }
 
-    /** Entries that were not returned yet. */
+    /** Entries that were not returned for storing yet. */
     List<Entry> nextEntries() {
         return hasNextEntries() ? view(offsetInProgress, offset + count) : List.of();
     }
@@ -112,7 +121,10 @@ final class UnstableLog {
         return view;
     }
 
-    /** The entries in {@code [lo, hi)}, stored or not, if they were the last ones asked for. */
+    /**
+     * The entries in {@code [lo, hi)}, stored or not, if they were the last ones asked for;
+     * otherwise null.
+     */
     @Nullable List<Entry> lastView(long lo, long hi) {
         return lo == viewIndex && hi - lo == view.size() ? view : null;
     }
@@ -126,7 +138,7 @@ final class UnstableLog {
         return snapshotInProgress ? null : snapshot;
     }
 
-    /** Marks everything as returned. */
+    /** Marks all entries and the snapshot as returned for storing. */
     void acceptInProgress() {
         if (count != 0) {
             offsetInProgress = offset + count;
@@ -175,7 +187,10 @@ final class UnstableLog {
         }
     }
 
-    /** Continues in another array, because there may be views of this one. */
+    /**
+     * Moves the unstable entries to another array. The old one stays as it is, because there may be
+     * views of it.
+     */
     private void moveTo(Entry[] other) {
         System.arraycopy(array, start, other, 0, count);
         array = other;
@@ -219,10 +234,10 @@ final class UnstableLog {
         }
     }
 
-    /** Keeps only a prefix. */
-    private void keep(int prefix) {
-        count = prefix;
-        moveTo(new Entry[prefix]);
+    /** Keeps only the first {@code kept} entries. */
+    private void keep(int kept) {
+        count = kept;
+        moveTo(new Entry[kept]);
     }
 
     private void append(List<Entry> entries) {

@@ -16,8 +16,9 @@ final class VoterLag {
     private static final int INTERVALS_MAX = 2;
 
     /**
-     * The entries that a voter still lacks may be this much larger than those that it has just
-     * stored. A burst would otherwise be declared before anyone notices that a link is too slow.
+     * The entries that a voter still lacks may be this many bytes larger than those that it has
+     * stored in this heartbeat interval and the one before. Without a limit, followers could commit
+     * a burst of entries before anyone notices that a voter's connection is too slow.
      */
     private static final long EXTRA_BYTES_MAX = 256 << 10;
 
@@ -44,7 +45,10 @@ final class VoterLag {
         }
     }
 
-    /** Whether all other voters respond, and have the entries that are no longer new. */
+    /**
+     * Whether all other voters respond, and have all entries that are older than {@link
+     * #INTERVALS_MAX} whole intervals.
+     */
     boolean allKeepUp() {
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
@@ -55,7 +59,10 @@ final class VoterLag {
         return true;
     }
 
-    /** Whether the entries up to an index are on their way to all other voters, and are few. */
+    /**
+     * Whether the entries up to an index were sent to all other voters, and none of them lacks too
+     * many bytes.
+     */
     boolean allWillSoonHave(long index) {
         ProgressMap members = raft.tracker.progress();
         for (int i = 0; i < members.size(); i++) {
@@ -66,8 +73,8 @@ final class VoterLag {
         return true;
     }
 
-    private boolean isOtherVoter(ProgressMap members, int place) {
-        return members.id(place) != raft.id && !members.at(place).isLearner();
+    private boolean isOtherVoter(ProgressMap members, int position) {
+        return members.id(position) != raft.id && !members.at(position).isLearner();
     }
 
     private boolean keepsUp(Progress voter) {

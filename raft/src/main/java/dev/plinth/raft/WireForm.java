@@ -1,8 +1,8 @@
 package dev.plinth.raft;
 
 /**
- * Which etcd release's encoding to produce. Every release can read both. The choice only affects
- * the encoded bytes, and therefore the sizes that count towards limits.
+ * Which etcd release's encoding to produce. Every release can read both forms. The choice only
+ * affects the encoded bytes, and therefore the sizes that count towards limits.
  */
 public enum WireForm {
     /**

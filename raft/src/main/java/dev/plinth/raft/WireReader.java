@@ -10,7 +10,7 @@ import java.util.List;
 final class WireReader {
     private final byte[] array;
     private int limit;
-    private final String what;
+    private final String messageName;
     private int pos;
     private int field;
     private int wireType;
@@ -20,15 +20,17 @@ final class WireReader {
 
     private int length;
 
-    WireReader(byte[] array, int offset, int length, String what) {
+    WireReader(byte[] array, int offset, int length, String messageName) {
         java.util.Objects.checkFromIndexSize(offset, length, array.length);
         this.array = array;
         this.pos = offset;
         this.limit = offset + length;
-        this.what = what;
+        this.messageName = messageName;
     }
 
-    /** Begins again, with so many bytes at the start of the array. */
+    /**
+     * Starts to read another message, which consists of the first {@code bytes} bytes of the array.
+     */
     void restart(int bytes) {
         java.util.Objects.checkFromIndexSize(0, bytes, array.length);
         pos = 0;
@@ -41,6 +43,7 @@ final class WireReader {
             return false;
         }
         long tag = varint();
+        // A tag has the field number above three bits for the wire type. It must fit into 32 bits.
         if (tag >>> 3 == 0 || tag >>> 32 != 0) {
             throw malformed("field number " + (tag >>> 3));
         }
@@ -100,13 +103,16 @@ final class WireReader {
         return length;
     }
 
-    /** Adds the content of a repeated number to a list: a single element, or several if packed. */
+    /**
+     * Reads a repeated field of numbers into a list: a single number, or several if the field is
+     * packed.
+     */
     void repeated(List<Long> numbers) throws RaftDecodeException {
         if (wireType == Wire.VARINT) {
             numbers.add(varint());
             return;
         }
-        WireReader packed = message(what);
+        WireReader packed = message(messageName);
         while (packed.pos < packed.limit) {
             numbers.add(packed.varint());
         }
@@ -152,6 +158,6 @@ final class WireReader {
 
     private RaftDecodeException malformed(String found) {
         return new RaftDecodeException(
-                what + ": field " + field + " at byte " + pos + ": " + found);
+                messageName + ": field " + field + " at byte " + pos + ": " + found);
     }
 }

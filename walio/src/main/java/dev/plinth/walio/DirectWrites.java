@@ -22,8 +22,11 @@ final class DirectWrites {
 
     private DirectWrites() {}
 
-    /** Whether direct writes work here. If not, the process log says why. */
-    static boolean work(Disk disk, Path directory) throws IOException {
+    /**
+     * Tries a direct write to a temporary file in the directory, and returns whether it works. If
+     * not, this logs the reason.
+     */
+    static boolean areSupported(Disk disk, Path directory) throws IOException {
         Path path = directory.resolve("probe-direct.tmp");
         try {
             String refusal = refusal(disk, path);
@@ -45,7 +48,7 @@ final class DirectWrites {
 
     /** Tries a direct write. Returns why it is not possible, or an empty string if it is. */
     private static String refusal(Disk disk, Path path) throws IOException {
-        boolean isOpen = false;
+        boolean wasOpened = false;
         try (DiskFile file =
                         disk.open(
                                 path,
@@ -55,7 +58,7 @@ final class DirectWrites {
                                 OpenFlag.CREATE,
                                 OpenFlag.DIRECT);
                 Arena arena = Arena.ofConfined()) {
-            isOpen = true;
+            wasOpened = true;
             int alignment = file.status().directAlignment();
             if (alignment > 0 && BLOCK % alignment != 0) {
                 return "direct writes have to be multiples of " + alignment + " bytes";
@@ -67,10 +70,11 @@ final class DirectWrites {
         } catch (PosixException e) {
             return switch (e.errno()) {
                 case EINVAL ->
-                        isOpen
+                        wasOpened
                                 ? "direct writes of " + BLOCK + " bytes are refused"
                                 : "the file system has no direct writes";
-                // The code that needs the space reports a full disk.
+                // A full disk does not rule out direct writes. The code that needs the space
+                // reports it later.
                 case ENOSPC, EDQUOT -> "";
                 default -> throw e;
             };

@@ -51,12 +51,13 @@ final class FillPace {
     private long nextBytes;
 
     /** Where the log was in its segment when the work on the next one began. */
-    private long start;
+    private long startPosition;
 
     /** Whether the filler has paused for large commits. */
     private boolean isPaused;
 
-    // Where the log and the zeros were at the end of the last long pause; 0 without one.
+    // The log's position, and the end of the zeros, when the last pause ended with more than
+    // CATCH_UP_BYTES_MAX of zeros missing. Both are 0 without such a pause.
     private long resumedPosition;
     private long resumedZeros;
 
@@ -70,13 +71,17 @@ final class FillPace {
     /** The number of commits since the last large one. Only the log writer uses it. */
     private int smallCommits = SMALL_COMMITS_AFTER_FLOOD;
 
-    /** The log's position at the filler's last look. If it stays the same, the log is idle. */
+    /**
+     * The log's position at the last call of {@link #takePiece}. If it stays the same, the log is
+     * idle.
+     */
     private long seenPosition = -1;
 
+    /** When the filler last saw the log move, or last took a piece. */
     private long seenNanos;
 
     FillPace(long segmentBytes) {
-        this(segmentBytes, false);
+        this(segmentBytes, /* isElastic= */ false);
     }
 
     FillPace(long segmentBytes, boolean isElastic) {
@@ -91,14 +96,17 @@ final class FillPace {
         nextBytes = next;
     }
 
-    /** Where the last commit has ended. Any thread. */
+    /**
+     * The offset in the current segment at which the last commit has ended. Any thread may call
+     * this.
+     */
     long position() {
         return position;
     }
 
-    /** Begins the next segment, while the log is at this offset of the current one. */
+    /** Begins the work on the next segment, while the log is at this offset of the current one. */
     void begin(long logPosition) {
-        start = logPosition;
+        startPosition = logPosition;
         position = logPosition;
     }
 
@@ -145,20 +153,29 @@ final class FillPace {
         return reached >= due && !isBehind(zeroedTo) ? SMALL_PIECE_BYTES : LARGE_PIECE_BYTES;
     }
 
+    /** Whether so many zeros are due that even a large piece would not catch up. */
     private boolean isBehind(long zeroedTo) {
         return position >= duePosition(zeroedTo + LARGE_PIECE_BYTES);
     }
 
+    /**
+     * Whether the filler is behind during a flood. The first piece is always written, so this is
+     * false before it.
+     */
     private boolean isOutpaced(long zeroedTo) {
         return areCommitsLarge && zeroedTo > 0 && isBehind(zeroedTo);
     }
 
-    /** Whether to reserve the rest now, so that the log will not have to wait for that. */
+    /**
+     * Whether the filler should stop writing zeros and only reserve the rest of the next segment,
+     * so that the log will not have to wait for that. That is so if a flood has left the filler
+     * behind, and at most an eighth of the current segment is left.
+     */
     boolean givesUp(long zeroedTo) {
         return isOutpaced(zeroedTo) && position >= currentBytes - currentBytes / 8;
     }
 
-    /** Call this when the segment is complete or abandoned. */
+    /** Ends the work on the next segment. Call this when that segment is complete or abandoned. */
     void end() {
         wakePosition = NEVER;
         isPaused = false;
@@ -170,11 +187,14 @@ final class FillPace {
     private long duePosition(long zeroedTo) {
         double share = (double) (zeroedTo - resumedZeros) / Math.max(1, nextBytes - resumedZeros);
         long from = Math.max(firstPosition(), resumedPosition);
+        // The zeros are complete when the log has used half of the remaining room. An elastic log
+        // starts a quarter later, and gets two thirds.
         double span = Math.max(0, currentBytes - from) * (isElastic ? 2.0 / 3 : 0.5);
         return from + (long) (share * span);
     }
 
+    /** The log's position at which the first piece is due. */
     private long firstPosition() {
-        return isElastic ? Math.max(start, currentBytes / 4) : start;
+        return isElastic ? Math.max(startPosition, currentBytes / 4) : startPosition;
     }
 }

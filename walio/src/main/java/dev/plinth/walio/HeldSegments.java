@@ -9,7 +9,7 @@ import java.util.List;
 /**
  * The files (segments) of the write-ahead log that this process keeps open and locked, oldest
  * first. The log writes to the last one. The lock keeps {@link SegmentPurge} from deleting a
- * segment that a restart still needs. Any thread.
+ * segment that a restart still needs. Any thread may use this class.
  */
 final class HeldSegments {
     private record Held(SegmentName name, SegmentFile file) {}
@@ -34,8 +34,10 @@ final class HeldSegments {
         List<DiskFile> files = recovery.files();
         for (int i = 0; i < files.size(); i++) {
             boolean isTail = i == files.size() - 1;
-            WritePath use = isTail ? path : path.buffered();
-            add(recovery.names().get(i), SegmentFile.adopt(disk, files.get(i), use, sync));
+            WritePath segmentWritePath = isTail ? path : path.buffered();
+            add(
+                    recovery.names().get(i),
+                    SegmentFile.adopt(disk, files.get(i), segmentWritePath, sync));
         }
     }
 
@@ -47,7 +49,7 @@ final class HeldSegments {
         return segments.getLast().file;
     }
 
-    /** The size of all their files. */
+    /** The total size of the held segments. */
     synchronized long bytes() throws IOException {
         long bytes = 0;
         for (Held segment : segments) {
@@ -61,8 +63,9 @@ final class HeldSegments {
     }
 
     /**
-     * Removes and returns the segments that replay from {@code index} does not need. The last
-     * segment that starts below the index stays, because it may contain the entry at the index.
+     * Removes and returns the segments that replay from {@code index} does not need, for the caller
+     * to {@link #unlock}. The last segment that starts below the index stays, because it may
+     * contain the entry at the index.
      */
     synchronized List<SegmentFile> releaseTo(long index) {
         int keepFrom = segments.size() - 1;
@@ -95,8 +98,8 @@ final class HeldSegments {
     }
 
     /**
-     * Closes released segments, all of them even if one fails. That does not wait for the disk,
-     * because they are durable and keep their names.
+     * Closes released segments, which gives up their locks. It closes all of them even if one
+     * fails. That does not wait for the disk, because they are durable and keep their names.
      */
     static void unlock(List<SegmentFile> files) throws IOException {
         IOException failed = null;

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads old raft entries from the files of a write-ahead log that is in use, for a follower that is
  * far behind. Between two calls, the cursor holds no file and no lock, so the log may delete a
- * segment at any time. One thread at a time.
+ * segment at any time. Only one thread at a time may use a cursor.
  *
  * <p>The segments also contain entries that a later leader has overwritten. So the caller must say
  * which term each entry has.
@@ -23,18 +23,19 @@ import org.jspecify.annotations.Nullable;
 public final class LogCursor {
     private final Disk disk;
     private final LogDirectory directory;
-    private long next;
+    private long nextIndex;
 
-    // Where to continue; the segment is null before the first call.
+    // Where the next read continues: the segment (null before the first read), the offset in it,
+    // and the running crc at that offset.
     private @Nullable SegmentName segment;
     private long offset;
     private int crc;
 
-    /** Creates a cursor at an entry. */
+    /** Creates a cursor whose first read begins with the entry at {@code index}. */
     public LogCursor(Disk disk, Path directory, long index) {
         this.disk = disk;
         this.directory = new LogDirectory(disk, directory);
-        this.next = index;
+        this.nextIndex = index;
     }
 
     /**
@@ -49,35 +50,38 @@ public final class LogCursor {
             throws IOException {
         List<LogEntry> entries = new ArrayList<>();
         long bytes = 0;
-        SegmentName current = segment != null ? segment : directory.segmentsFrom(next).getFirst();
-        while (next <= lastIndex && bytes < bytesMin) {
+        SegmentName current =
+                segment != null ? segment : directory.segmentsFrom(nextIndex).getFirst();
+        while (nextIndex <= lastIndex && bytes < bytesMin) {
             Path path = directory.resolve(current);
-            try (DiskFile file = disk.open(path, 0, OpenFlag.READ);
+            try (DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ);
                     RecordScanner scanner = new RecordScanner(List.of(file))) {
                 scanner.resume(offset, crc);
-                while (next <= lastIndex && bytes < bytesMin && scanner.next()) {
+                while (nextIndex <= lastIndex && bytes < bytesMin && scanner.next()) {
+                    // Entries before nextIndex are decoded without their bytes, and skipped below.
                     LogEntry entry =
                             scanner.type() == Frame.TYPE_ENTRY
-                                    ? RecordCodec.entry(scanner.data(), next - 1)
+                                    ? RecordCodec.entry(
+                                            scanner.data(), /* snapshotIndex= */ nextIndex - 1)
                                     : null;
                     if (entry != null
-                            && entry.index() == next
-                            && entry.term() == termOf.applyAsLong(next)) {
+                            && entry.index() == nextIndex
+                            && entry.term() == termOf.applyAsLong(nextIndex)) {
                         entries.add(entry);
                         bytes += entry.bytes().length;
-                        next++;
+                        nextIndex++;
                     }
                 }
                 offset = scanner.nextOffset();
                 crc = scanner.chainValue();
-                // The database needs the cache more, and direct writes are slower where pages are
-                // cached.
+                // Drop the segment from the page cache: the database needs that memory more, and
+                // direct writes are slower where pages are cached.
                 file.dropCache(0, file.size());
             } catch (MalformedMessageException e) {
                 throw WalException.in(WalException.Kind.MALFORMED, path, path + ": " + e.reason());
             }
-            if (next <= lastIndex && bytes < bytesMin) {
-                current = after(current);
+            if (nextIndex <= lastIndex && bytes < bytesMin) {
+                current = segmentAfter(current);
                 offset = 0;
             }
         }
@@ -85,7 +89,7 @@ public final class LogCursor {
         return entries;
     }
 
-    private SegmentName after(SegmentName name) throws IOException {
+    private SegmentName segmentAfter(SegmentName name) throws IOException {
         for (SegmentName other : directory.segments()) {
             if (other.sequence() == name.sequence() + 1) {
                 return other;
@@ -94,6 +98,6 @@ public final class LogCursor {
         throw WalException.in(
                 WalException.Kind.FILE_NOT_FOUND,
                 directory.path(),
-                "entry " + next + " is not in " + directory.path());
+                "entry " + nextIndex + " is not in " + directory.path());
     }
 }

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Lists and checks the names of the segment files in the directory of a write-ahead log. Stateless,
- * any thread.
+ * Lists and checks the names of the segment files in the directory of a write-ahead log. It has no
+ * state, so any thread may use it.
  */
 final class LogDirectory {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
@@ -35,8 +35,8 @@ final class LogDirectory {
     }
 
     /**
-     * Whether the directory contains a log. Any file with the suffix counts, even if its name is
-     * invalid.
+     * Whether the directory contains a log. Any file that ends in {@code .wal} counts, even if its
+     * name is invalid.
      */
     boolean hasLog() throws IOException {
         try {
@@ -108,7 +108,10 @@ final class LogDirectory {
         return all.subList(first, all.size());
     }
 
-    /** Rejects a gap in the numbers. Unlike etcd, also one right after segment 0. */
+    /**
+     * Rejects a gap in the sequence numbers from position {@code first} of the list on. Unlike
+     * etcd, it also rejects a gap right after segment 0.
+     */
     private void requireConsecutive(List<SegmentName> names, int first) throws WalException {
         for (int i = first + 1; i < names.size(); i++) {
             if (names.get(i).sequence() != names.get(i - 1).sequence() + 1) {
@@ -141,7 +144,7 @@ final class LogDirectory {
         List<DiskFile> files = new ArrayList<>();
         try {
             for (Path path : paths) {
-                files.add(disk.open(path, 0, OpenFlag.READ));
+                files.add(disk.open(path, /* mode= */ 0, OpenFlag.READ));
             }
             return files;
         } catch (IOException | RuntimeException e) {

@@ -14,23 +14,23 @@ import org.jspecify.annotations.Nullable;
  * once, in small steps called <em>turns</em>.
  *
  * <p>Checking a segment also needs the first record of the next one, which repeats its last crc. So
- * the scrub never touches the segment being written, and leaves the one before it for the next
- * pass. Segments that the log has released are skipped, because they may be deleted at any time.
- * The scrub drops a segment from the page cache before and after reading it, so that the data
- * really comes from the device.
+ * the scrub never touches the segment being written, and leaves the one before it for a later pass.
+ * Segments that the log has released are skipped, because they may be deleted at any time. The
+ * scrub drops a segment from the page cache before and after reading it, so that the data really
+ * comes from the device.
  *
- * <p>A turn may read up to 1 MiB more than requested, or one more record if that is larger. One
- * thread at a time.
+ * <p>A turn may read up to 1 MiB more than requested, or one more record if that is larger. Only
+ * one thread at a time may use a scrub.
  */
 public final class LogScrub implements AutoCloseable {
     private final Disk disk;
     private final WriteAheadLog log;
 
     /** The last segment checked in this pass; null if none has been. */
-    private @Nullable Path done;
+    private @Nullable Path lastChecked;
 
     /** Why the first segment that this pass could not open was skipped; null if there is none. */
-    private @Nullable IOException skipped;
+    private @Nullable IOException firstOpenFailure;
 
     /** The segment being checked; null between two segments. */
     private @Nullable Reading reading;
@@ -58,43 +58,47 @@ public final class LogScrub implements AutoCloseable {
      *     cannot read it ({@link dev.plinth.walio.io.Errno#EIO})
      */
     public Turn turn(long bytesMax) throws IOException {
-        Reading at = reading;
-        if (at == null) {
-            at = next();
-            reading = at;
+        Reading current = reading;
+        if (current == null) {
+            current = openNext();
+            reading = current;
         }
-        if (at == null) {
-            IOException failure = skipped;
+        if (current == null) {
+            IOException failure = firstOpenFailure;
             endPass();
             if (failure != null) {
                 throw failure;
             }
-            return new Turn(0, true);
+            return new Turn(/* readBytes= */ 0, /* isComplete= */ true);
         }
-        long from = at.scanner.nextOffset();
+        long from = current.scanner.nextOffset();
         boolean isAtEnd;
         try {
-            isAtEnd = at.advance(bytesMax);
+            isAtEnd = current.advance(bytesMax);
         } catch (IOException e) {
-            boolean isHeld = log.segments().contains(at.path);
-            leave(at);
+            boolean isHeld = log.segments().contains(current.path);
+            finishSegment(current);
             if (isHeld) {
                 endPass();
                 throw e;
             }
-            return new Turn(0, false);
+            // The log has released the segment meanwhile, so its damage does not matter.
+            return new Turn(/* readBytes= */ 0, /* isComplete= */ false);
         }
-        long to = isAtEnd ? at.segmentBytes : at.scanner.nextOffset();
+        long to = isAtEnd ? current.segmentBytes : current.scanner.nextOffset();
         if (isAtEnd) {
-            leave(at);
+            finishSegment(current);
         }
-        return new Turn(Math.max(0, to - from), false);
+        return new Turn(Math.max(0, to - from), /* isComplete= */ false);
     }
 
-    /** The next segment whose successor is complete too; null at the end of the pass. */
-    private @Nullable Reading next() {
+    /**
+     * Opens the next unchecked segment together with its successor, which must be complete too.
+     * Returns null at the end of the pass.
+     */
+    private @Nullable Reading openNext() {
         List<Path> segments = log.segments();
-        Path last = done;
+        Path last = lastChecked;
         // The last segment is still being written, so it cannot be a successor.
         for (int i = 0; i + 2 < segments.size(); i++) {
             Path path = segments.get(i);
@@ -102,8 +106,8 @@ public final class LogScrub implements AutoCloseable {
                 try {
                     return Reading.open(disk, path, segments.get(i + 1));
                 } catch (IOException e) {
-                    if (skipped == null && log.segments().contains(path)) {
-                        skipped = e;
+                    if (firstOpenFailure == null && log.segments().contains(path)) {
+                        firstOpenFailure = e;
                     }
                 }
             }
@@ -112,21 +116,21 @@ public final class LogScrub implements AutoCloseable {
     }
 
     private void endPass() {
-        done = null;
-        skipped = null;
+        lastChecked = null;
+        firstOpenFailure = null;
     }
 
-    private void leave(Reading at) throws IOException {
-        done = at.path;
+    private void finishSegment(Reading current) throws IOException {
+        lastChecked = current.path;
         reading = null;
-        at.close();
+        current.close();
     }
 
     @Override
     public void close() throws IOException {
-        Reading at = reading;
-        if (at != null) {
-            leave(at);
+        Reading current = reading;
+        if (current != null) {
+            finishSegment(current);
         }
     }
 
@@ -156,7 +160,10 @@ public final class LogScrub implements AutoCloseable {
             }
         }
 
-        /** Reads on. Returns whether it reached the successor's head, so that all crcs match. */
+        /**
+         * Checks about {@code bytesMax} more bytes. Returns true once it has also checked the
+         * successor's first record, which completes the segment.
+         */
         boolean advance(long bytesMax) throws IOException {
             long end = scanner.nextOffset() + bytesMax;
             while (scanner.nextOffset() < end) {
@@ -164,7 +171,7 @@ public final class LogScrub implements AutoCloseable {
                     throw WalException.at(
                             WalException.Kind.UNEXPECTED_END,
                             files.getLast().path(),
-                            0,
+                            /* offset= */ 0,
                             "the segment has no head");
                 }
                 if (scanner.fileIndex() > 0) {
@@ -177,9 +184,9 @@ public final class LogScrub implements AutoCloseable {
         void close() throws IOException {
             scanner.close();
             try (DiskFile segment = files.getFirst();
-                    DiskFile behind = files.getLast()) {
+                    DiskFile successorFile = files.getLast()) {
                 segment.dropCache(0, segmentBytes);
-                behind.dropCache(0, behind.size());
+                successorFile.dropCache(0, successorFile.size());
             }
         }
     }

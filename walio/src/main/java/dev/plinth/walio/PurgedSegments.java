@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * last reference}. If somebody has linked or opened it, or if the kernel cannot tell, we just close
  * it.
  *
- * <p>Any thread.
+ * <p>Any thread may use this class.
  */
 final class PurgedSegments {
     /**
@@ -29,7 +29,10 @@ final class PurgedSegments {
     /** The limit while the disk has no room for {@link #FILES_MAX} further segments. */
     static final int FEW_FILES_MAX = 8;
 
+    /** The usual number of bytes that one {@link #shrink} frees. */
     static final long STEP_BYTES = 256 << 10;
+
+    /** How long the caller should wait between two calls of {@link #shrink}. */
     static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /**
@@ -54,8 +57,9 @@ final class PurgedSegments {
     /**
      * Sets how many files may wait, and frees those beyond that limit.
      *
-     * @param freeSegments how many segments still fit on the disk. If they are few, the space
-     *     matters more than a pause, and files are freed at once
+     * @param freeSegments how many segments still fit on the disk. If they are fewer than {@link
+     *     #FEW_FILES_MAX}, the space matters more than the delay of commits, and all files are
+     *     freed at once
      */
     void beginPurge(long freeSegments) {
         synchronized (this) {
@@ -66,25 +70,25 @@ final class PurgedSegments {
             }
         }
         for (Item item = pollExcess(); item != null; item = pollExcess()) {
-            free(item.file);
+            closeAndFree(item.file);
         }
     }
 
     /**
      * Takes over the descriptor of a deleted file.
      *
-     * @param file if it has records, its removal must be durable. Otherwise, a power loss could
-     *     bring back a segment that is too short
+     * @param file the deleted file. If it has records, its deletion must already be durable.
+     *     Otherwise, a power loss could bring back a segment that is too short
      */
     void add(DiskFile file) {
         boolean isKept = false;
         try {
             isKept = file.isLastReference() && offer(new Item(file, file.size()));
         } catch (IOException _) {
-            // Some file systems cannot tell who uses a file.
+            // Some file systems cannot tell who uses a file. It is then closed below.
         } finally {
             if (!isKept) {
-                free(file);
+                closeAndFree(file);
             }
         }
     }
@@ -126,10 +130,11 @@ final class PurgedSegments {
                 isKept = putBack(new Item(item.file, rest));
             }
         } catch (IOException _) {
-            // Closing needs no space. If the disk is broken, the next commit reports it.
+            // The file is closed below, which works even on a full disk. If the disk is broken, the
+            // next commit reports it.
         } finally {
             if (!isKept) {
-                free(item.file);
+                closeAndFree(item.file);
             }
         }
         return true;
@@ -143,7 +148,7 @@ final class PurgedSegments {
     boolean freeAll() {
         boolean hasFreed = false;
         for (Item item = poll(); item != null; item = poll()) {
-            free(item.file);
+            closeAndFree(item.file);
             hasFreed = true;
         }
         return hasFreed;
@@ -165,7 +170,7 @@ final class PurgedSegments {
         return items.size() > filesMax ? items.pollFirst() : null;
     }
 
-    private static void free(DiskFile file) {
+    private static void closeAndFree(DiskFile file) {
         try {
             file.close();
         } catch (IOException _) {

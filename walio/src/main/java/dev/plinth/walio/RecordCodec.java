@@ -15,8 +15,8 @@ final class RecordCodec {
     private RecordCodec() {}
 
     /**
-     * raftpb.Entry: Type 1, Term 2, Index 3, Data 4. An entry at or below {@code snapshotIndex} is
-     * returned without its bytes, because nobody needs them.
+     * Decodes a raftpb.Entry, whose fields are Type 1, Term 2, Index 3, Data 4. An entry at or
+     * below {@code snapshotIndex} is returned without its bytes, because nobody needs them.
      */
     static LogEntry entry(MemorySegment data, long snapshotIndex) throws MalformedMessageException {
         long type = 0;
@@ -39,7 +39,7 @@ final class RecordCodec {
                 isNeeded ? data.toArray(ValueLayout.JAVA_BYTE) : new byte[0]);
     }
 
-    /** raftpb.HardState: term 1, vote 2, commit 3. */
+    /** Decodes a raftpb.HardState, whose fields are term 1, vote 2, commit 3. */
     static LogState state(MemorySegment data) throws MalformedMessageException {
         long term = 0;
         long vote = 0;
@@ -56,7 +56,7 @@ final class RecordCodec {
         return new LogState(term, vote, commit, data.toArray(ValueLayout.JAVA_BYTE));
     }
 
-    /** walpb.Snapshot: index 1, term 2, conf_state 3. */
+    /** Decodes a walpb.Snapshot, whose fields are index 1, term 2, conf_state 3. */
     static SnapshotMark snapshot(MemorySegment data) throws MalformedMessageException {
         long index = 0;
         long term = 0;
@@ -73,9 +73,13 @@ final class RecordCodec {
         return new SnapshotMark(index, term, confState);
     }
 
-    /** Writes index and term even when they are 0, as all etcd versions do. */
+    /**
+     * Encodes a walpb.Snapshot. It writes index and term even when they are 0, as all etcd versions
+     * do.
+     */
     static byte[] encode(SnapshotMark mark) {
         byte[] confState = mark.confState();
+        // Each field takes one byte for its tag, in addition to its value.
         int size = 2 + Varint.size(mark.index()) + Varint.size(mark.term());
         if (confState != null) {
             size += 1 + Varint.size(confState.length) + confState.length;

@@ -26,8 +26,8 @@ import java.util.function.Supplier;
  * file is an unexpected end. The same holds for a record in the last file that fails its check and
  * contains a sector of zeros: it is a torn write, which a crash has interrupted.
  *
- * <p>One thread. Records are views that stay valid until the next call of {@link #next}; nothing is
- * allocated per record.
+ * <p>Only one thread at a time may use a scanner. Records are views that stay valid until the next
+ * call of {@link #next}; nothing is allocated per record.
  */
 public final class RecordScanner implements AutoCloseable {
     private static final ValueLayout.OfLong WORD =
@@ -45,11 +45,17 @@ public final class RecordScanner implements AutoCloseable {
     private final ProtoFields fields = new ProtoFields();
     private final Supplier<Arena> arenas;
     private Arena arena;
+
+    /**
+     * The read buffer. It holds {@link #windowLength} bytes of the current file, from offset {@link
+     * #windowStart} on.
+     */
     private MemorySegment window;
+
     private ByteBuffer windowBytes;
     private long windowStart;
     private long windowLength;
-    private int current;
+    private int currentFile;
     private long nextOffset;
 
     private long offset;
@@ -74,8 +80,8 @@ public final class RecordScanner implements AutoCloseable {
     }
 
     /**
-     * Creates a scanner that another thread may close; {@code arenas} provides shared memory for
-     * it.
+     * Creates a scanner that takes its memory from {@code arenas}. With shared arenas, another
+     * thread may continue or close it.
      */
     RecordScanner(List<DiskFile> files, Supplier<Arena> arenas) throws IOException {
         this.files = List.copyOf(files);
@@ -98,7 +104,7 @@ public final class RecordScanner implements AutoCloseable {
      *     not advance
      */
     public boolean next() throws IOException {
-        while (current < files.size()) {
+        while (currentFile < files.size()) {
             long available = fetch(nextOffset, Frame.WORD_BYTES);
             if (available > 0 && available < Frame.WORD_BYTES) {
                 throw failure(WalException.Kind.UNEXPECTED_END, "");
@@ -111,7 +117,7 @@ public final class RecordScanner implements AutoCloseable {
             if (isLastFile()) {
                 return false;
             }
-            current++;
+            currentFile++;
             nextOffset = 0;
             windowLength = 0;
         }
@@ -119,8 +125,8 @@ public final class RecordScanner implements AutoCloseable {
     }
 
     /**
-     * Continues in the first file where an earlier scanner had this {@link #nextOffset} and {@link
-     * #chainValue}.
+     * Continues at a record of the first file. The arguments are the {@link #nextOffset} and {@link
+     * #chainValue} that an earlier scanner had there.
      */
     void resume(long recordOffset, int crcBefore) {
         nextOffset = recordOffset;
@@ -131,7 +137,9 @@ public final class RecordScanner implements AutoCloseable {
     private void read(long word) throws IOException {
         long recordBytes = Frame.recordBytes(word);
         int padBytes = Frame.padBytes(word);
-        long limit = sizes[current] - nextOffset - padBytes;
+        // This limit does not subtract the length word. The fetch below catches a record that is
+        // too long by that much.
+        long limit = sizes[currentFile] - nextOffset - padBytes;
         if (recordBytes > limit) {
             throw failure(WalException.Kind.UNEXPECTED_END, tooLong(recordBytes, padBytes, limit));
         }
@@ -166,13 +174,15 @@ public final class RecordScanner implements AutoCloseable {
                         + " fileSize(%d) - offset(%d) - padBytes(%d) = entryLimit(%d)",
                 file().path().getFileName(),
                 recordBytes,
-                sizes[current],
+                sizes[currentFile],
                 nextOffset,
                 padBytes,
                 limit);
     }
 
-    /** walpb.Record: type 1, crc 2, data 3. */
+    /**
+     * Parses the walpb.Record in this range of the window. Its fields are type 1, crc 2, data 3.
+     */
     private void parse(long start, long length) throws MalformedMessageException {
         type = 0;
         crc = 0;
@@ -221,12 +231,16 @@ public final class RecordScanner implements AutoCloseable {
      * Returns UNEXPECTED_END if the bad record looks like a torn write, and otherwise {@code kind}.
      */
     private WalException.Kind unlessTorn(WalException.Kind kind, long bodyBytes) {
-        return isLastFile() && holdsSectorOfZeros(nextOffset + Frame.WORD_BYTES, bodyBytes)
+        return isLastFile() && hasZeroSector(nextOffset + Frame.WORD_BYTES, bodyBytes)
                 ? WalException.Kind.UNEXPECTED_END
                 : kind;
     }
 
-    private boolean holdsSectorOfZeros(long start, long length) {
+    /**
+     * Whether a range of the file, cut at the sector boundaries, has a piece that is all zeros. The
+     * first and the last piece may be shorter than a sector.
+     */
+    private boolean hasZeroSector(long start, long length) {
         long at = start;
         long end = start + length;
         while (at < end) {
@@ -264,13 +278,14 @@ public final class RecordScanner implements AutoCloseable {
                 growWindow(length);
             }
             windowStart = from;
-            long wanted = Math.min(window.byteSize(), Math.max(0, sizes[current] - from));
+            long wanted = Math.min(window.byteSize(), Math.max(0, sizes[currentFile] - from));
             windowLength = wanted == 0 ? 0 : file().pread(window.asSlice(0, wanted), from);
         }
         return Math.min(length, windowStart + windowLength - from);
     }
 
     private void growWindow(long length) throws IOException {
+        // A ByteBuffer cannot be larger.
         if (length > Integer.MAX_VALUE - 8) {
             throw failure(WalException.Kind.MALFORMED, "a record of " + length + " bytes");
         }
@@ -286,7 +301,7 @@ public final class RecordScanner implements AutoCloseable {
     }
 
     private boolean isLastFile() {
-        return current == files.size() - 1;
+        return currentFile == files.size() - 1;
     }
 
     /**
@@ -314,12 +329,12 @@ public final class RecordScanner implements AutoCloseable {
 
     /** The file of the current record, or the one in which reading ended. */
     public DiskFile file() {
-        return files.get(Math.min(current, files.size() - 1));
+        return files.get(Math.min(currentFile, files.size() - 1));
     }
 
-    /** Position of that file in the list, from 0. */
+    /** The position of {@link #file} in the list of files, from 0. */
     int fileIndex() {
-        return Math.min(current, files.size() - 1);
+        return Math.min(currentFile, files.size() - 1);
     }
 
     /** File offset at which the next record starts: right after the last good one. */

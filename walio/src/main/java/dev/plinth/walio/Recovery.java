@@ -30,6 +30,7 @@ final class Recovery {
     /** Whether the log ends with a record that a crash has left incomplete. */
     private boolean isTorn;
 
+    // The running crc, and the offset in the last segment, after the last good record.
     private int crc;
     private long end;
 
@@ -68,7 +69,8 @@ final class Recovery {
     static @Nullable Recovery resume(
             Disk disk, LogDirectory directory, ClosedLog closed, long requiredIndex)
             throws IOException {
-        SnapshotMark from = new SnapshotMark(closed.markIndex(), closed.markTerm(), null);
+        SnapshotMark from =
+                new SnapshotMark(closed.markIndex(), closed.markTerm(), /* confState= */ null);
         List<DiskFile> locked = List.of();
         try {
             Recovery recovery = new Recovery(disk, directory, from);
@@ -89,7 +91,10 @@ final class Recovery {
         return null;
     }
 
-    /** Locks and replays the log. Returns whether it ends as described. */
+    /**
+     * Locks and replays the log. Returns whether it ends as the previous process has described, and
+     * has committed its newest snapshot mark.
+     */
     private boolean replaysAs(ClosedLog described) throws IOException {
         if (!names.getLast().fileName().equals(described.segment())) {
             return false;
@@ -122,7 +127,7 @@ final class Recovery {
     private void lockSegments() throws IOException {
         for (SegmentName name : names) {
             Path path = directory.resolve(name);
-            DiskFile file = disk.open(path, 0, OpenFlag.READ, OpenFlag.WRITE);
+            DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE);
             files.add(file);
             SegmentFile.requireLock(file);
         }
@@ -142,6 +147,8 @@ final class Recovery {
         for (DiskFile file : files.subList(0, files.size() - 1)) {
             file.fdatasync();
         }
+        // These calls also store the data and names that a failed sync has left only in the page
+        // cache.
         LostPages.restore(disk, last());
         LostPages.restoreNames(disk, directory.path());
         Path parent = directory.path().toAbsolutePath().getParent();
@@ -151,17 +158,19 @@ final class Recovery {
     }
 
     private void replayAll() throws IOException {
-        ClosedLog skip = closed != null && closed.replayOffset() > 0 ? closed : null;
-        List<DiskFile> read = skip == null ? files : List.of(last());
-        try (RecordScanner scanner = new RecordScanner(read)) {
+        // If the previous process has named an offset in the last segment, only the metadata and
+        // the records from that offset on are read.
+        ClosedLog closedWithOffset = closed != null && closed.replayOffset() > 0 ? closed : null;
+        List<DiskFile> filesToRead = closedWithOffset == null ? files : List.of(last());
+        try (RecordScanner scanner = new RecordScanner(filesToRead)) {
             try {
-                if (skip != null) {
+                if (closedWithOffset != null) {
                     replay.readMetadata(scanner);
-                    scanner.resume(skip.replayOffset(), skip.replayCrc());
+                    scanner.resume(closedWithOffset.replayOffset(), closedWithOffset.replayCrc());
                 }
                 replay.readAll(scanner);
             } catch (WalException e) {
-                boolean isInLastFile = scanner.fileIndex() == read.size() - 1;
+                boolean isInLastFile = scanner.fileIndex() == filesToRead.size() - 1;
                 if (e.kind() != WalException.Kind.UNEXPECTED_END || !isInLastFile) {
                     throw e;
                 }
@@ -209,7 +218,10 @@ final class Recovery {
         }
     }
 
-    /** Prepares the last segment for appending. This is the first change to any segment. */
+    /**
+     * Prepares the last segment for appending. This is the first change to any segment. A log that
+     * was closed cleanly and resumed needs nothing.
+     */
     void clearTail(long segmentBytes) throws IOException {
         if (closed == null) {
             new TailRepair(disk, last(), end).clearSpaceBehindEnd(isTorn, segmentBytes);

@@ -47,8 +47,8 @@ public final class Replay {
      * @throws WalException for any other damage
      */
     public static Replay read(Disk disk, Path directory, SnapshotMark from) throws IOException {
-        LogDirectory names = new LogDirectory(disk, directory);
-        List<DiskFile> files = names.openForReading(names.segmentsFrom(from.index()));
+        LogDirectory logDirectory = new LogDirectory(disk, directory);
+        List<DiskFile> files = logDirectory.openForReading(logDirectory.segmentsFrom(from.index()));
         Replay replay = new Replay(from);
         try (RecordScanner scanner = new RecordScanner(files)) {
             replay.readAll(scanner);
@@ -114,9 +114,10 @@ public final class Replay {
     private void takeEntry(RecordScanner scanner, LogEntry entry) throws WalException {
         lastSavedIndex = entry.index();
         if (Long.compareUnsigned(entry.index(), snapshot.index()) <= 0) {
-            // Normally, there are no entries yet. If there are, a newer leader has overwritten the
-            // log from this one on, so they are void. etcd keeps them. Its last term can then be
-            // lower than the snapshot's, and it may vote for a candidate that lacks committed
+            // Normally, no entries have been collected yet. If some have, a newer leader has
+            // overwritten the log from this entry on, so they are void. etcd keeps them. The last
+            // term of its log can then be lower than the snapshot's, and it may vote for a
+            // candidate that lacks committed
             // entries.
             entries.clear();
             return;
@@ -200,7 +201,7 @@ public final class Replay {
         return snapshot;
     }
 
-    /** Whether the log contains a record of that snapshot. */
+    /** Whether the log contains the mark of the snapshot that replay started from. */
     public boolean isSnapshotFound() {
         return snapshotFound;
     }
@@ -231,7 +232,7 @@ public final class Replay {
         return endFile;
     }
 
-    /** Offset in that file right after the last good record. */
+    /** The offset in {@link #endFile} right after the last good record. */
     public long endOffset() {
         return endOffset;
     }

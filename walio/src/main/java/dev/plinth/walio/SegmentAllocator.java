@@ -42,7 +42,7 @@ final class SegmentAllocator implements AutoCloseable {
     private static final long FULL_DISK_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The segments of an elastic log may be this many times larger than its write rate needs. */
-    private static final int SLACK = 4;
+    private static final int OVERSIZE_FACTOR_MAX = 4;
 
     /** A segment takes at most the log's size limit divided by this number. */
     static final int LIMIT_PARTS = 8;
@@ -59,7 +59,7 @@ final class SegmentAllocator implements AutoCloseable {
     private final Clock clock;
     private final Path directory;
     private final WalOptions options;
-    private final WritePathChoice choice;
+    private final WritePathChoice writePathChoice;
     private final SegmentSizes sizes;
     private final FillPace pace;
     private final PurgedSegments purged;
@@ -70,8 +70,13 @@ final class SegmentAllocator implements AutoCloseable {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     private final Deque<Chore> chores = new ArrayDeque<>();
+
+    /** The next segment while it is being zeroed; otherwise null. */
     private volatile @Nullable SegmentDraft draft;
+
+    /** The next segment once it is finished, until the log takes it; otherwise null. */
     private @Nullable Prepared ready;
+
     private @Nullable Throwable failure;
 
     /** Whether the log takes the next segment even if it is not fully zeroed. */
@@ -84,7 +89,7 @@ final class SegmentAllocator implements AutoCloseable {
     private boolean isClosed;
 
     /** How many segments have been finished. It selects the next temporary name. */
-    private int published;
+    private int finishedSegments;
 
     /**
      * The largest size for the next segment. It is only limited during {@link #takeSmaller}.
@@ -95,13 +100,19 @@ final class SegmentAllocator implements AutoCloseable {
     private long shrunkNanos;
     private long outOfSpaceNanos;
 
-    /** Whether the device has zeroed the last piece. */
+    /**
+     * Whether the device itself has produced the zeros of the last piece, so that they did not have
+     * to be written.
+     */
     private boolean doesDeviceZero;
 
     private @Nullable Thread thread;
 
-    /** Wakes the caller of {@link #step}; null if there is none. */
-    private volatile @Nullable Runnable driver;
+    /**
+     * Wakes the <em>driver</em>, which is the outside caller that runs {@link #step}; null if there
+     * is none.
+     */
+    private volatile @Nullable Runnable driverWakeUp;
 
     /** Gives the size limit for all files of an elastic log, in bytes. */
     private volatile LongSupplier limit = () -> Long.MAX_VALUE;
@@ -110,12 +121,16 @@ final class SegmentAllocator implements AutoCloseable {
     private volatile LongConsumer onEnd = _ -> {};
 
     SegmentAllocator(
-            Disk disk, Clock clock, Path directory, WalOptions options, WritePathChoice choice) {
+            Disk disk,
+            Clock clock,
+            Path directory,
+            WalOptions options,
+            WritePathChoice writePathChoice) {
         this.disk = disk;
         this.clock = clock;
         this.directory = directory;
         this.options = options;
-        this.choice = choice;
+        this.writePathChoice = writePathChoice;
         this.sizes = new SegmentSizes(options, clock.monotonicNanos());
         this.pace = new FillPace(sizes.current(), options.isElastic());
         this.purged = new PurgedSegments(options.segmentBytes());
@@ -129,7 +144,7 @@ final class SegmentAllocator implements AutoCloseable {
      * @param fileBytes the size of that segment
      */
     void start(long logPosition, long fileBytes) {
-        sizes.found(fileBytes, logPosition);
+        sizes.recordOpened(fileBytes, logPosition);
         pace.resize(sizes.current(), sizes.current());
         pace.begin(logPosition);
         if (options.backgroundFiller()) {
@@ -145,16 +160,17 @@ final class SegmentAllocator implements AutoCloseable {
         if (options.backgroundFiller()) {
             throw new IllegalStateException("the log has a filler thread");
         }
-        driver = wakeUp;
+        driverWakeUp = wakeUp;
     }
 
+    /** Whether the work runs in the background: on the filler thread, or by a driver. */
     private boolean hasFiller() {
-        return options.backgroundFiller() || driver != null;
+        return options.backgroundFiller() || driverWakeUp != null;
     }
 
-    /** Call this without the lock. */
+    /** Tells the driver, if there is one, that there may be work. Call this without the lock. */
     private void wakeDriver() {
-        Runnable wakeUp = driver;
+        Runnable wakeUp = driverWakeUp;
         if (wakeUp != null) {
             wakeUp.run();
         }
@@ -192,14 +208,14 @@ final class SegmentAllocator implements AutoCloseable {
     private void run() {
         try {
             for (Chore work = awaitWork(); work != null; work = awaitWork()) {
-                observed(work);
+                runObserved(work);
             }
         } catch (IOException | RuntimeException | Error e) {
             fail(e);
         }
     }
 
-    private void observed(Chore work) throws IOException {
+    private void runObserved(Chore work) throws IOException {
         onBegin.accept(clock.monotonicNanos());
         work.run();
         onEnd.accept(clock.monotonicNanos());
@@ -271,21 +287,21 @@ final class SegmentAllocator implements AutoCloseable {
         SegmentDraft current = draft;
         long zeroedTo = current == null ? 0 : current.zeroedTo();
         if (pace.givesUp(zeroedTo)) {
-            return () -> prepare(true, FillPace.LARGE_PIECE_BYTES);
+            return () -> prepare(/* hurried= */ true, FillPace.LARGE_PIECE_BYTES);
         }
         int pieceBytes = pace.takePiece(zeroedTo, now);
-        return pieceBytes > 0 ? () -> prepare(false, pieceBytes) : null;
+        return pieceBytes > 0 ? () -> prepare(/* hurried= */ false, pieceBytes) : null;
     }
 
     /** Does one piece of the filler's work. Returns false if none is due. */
     boolean step() throws IOException {
         if (!working.tryLock()) {
-            return false; // The log writer wakes the driver afterwards.
+            return false; // The log writer is in take(), and wakes the driver when it is done.
         }
         try {
             Chore work = nextStep();
             if (work != null) {
-                observed(work);
+                runObserved(work);
             }
             return work != null;
         } catch (IOException | RuntimeException | Error e) {
@@ -322,7 +338,10 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Call this after each commit, with the offset at which it has ended. */
+    /**
+     * Wakes the filler if a piece of zeros is due. Call this after each commit, with the offset at
+     * which it has ended.
+     */
     void committed(long logPosition) {
         if (pace.advanceTo(logPosition)) {
             lock.lock();
@@ -362,12 +381,13 @@ final class SegmentAllocator implements AutoCloseable {
                     return;
                 }
             }
-            publish(current.finish());
+            makeReady(current.finish());
         } catch (PosixException e) {
-            giveUp(e);
+            abandonIfDiskFull(e);
         }
     }
 
+    /** Chooses the size of the next segment. */
     private long nextBytes() throws IOException {
         if (!options.isElastic()) {
             return options.segmentBytes();
@@ -387,10 +407,10 @@ final class SegmentAllocator implements AutoCloseable {
         } finally {
             lock.unlock();
         }
-        // Two names take turns: the log may not have renamed the segment that it took last. So a
-        // failed attempt must not use up a name.
-        Path name = TemporaryFiles.empty(directory, published);
-        SegmentFile file = SegmentFile.create(disk, name, choice.path(), options.sync());
+        // Two names take turns, because the log may not have renamed the segment that it took last.
+        // Only finished segments count, so that a retry uses the same name.
+        Path name = TemporaryFiles.emptySegment(directory, finishedSegments);
+        SegmentFile file = SegmentFile.create(disk, name, writePathChoice.path(), options.sync());
         try {
             return new SegmentDraft(name, file, bytes);
         } catch (IOException | RuntimeException e) {
@@ -400,12 +420,12 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    private void publish(Prepared prepared) {
+    private void makeReady(Prepared prepared) {
         lock.lock();
         try {
             draft = null;
             ready = prepared;
-            published++;
+            finishedSegments++;
             pace.end();
             isHurried = false;
             isOutOfSpace = false;
@@ -416,7 +436,7 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     /** Abandons the draft if the disk is full, and throws any other error. */
-    private void giveUp(PosixException reason) throws IOException {
+    private void abandonIfDiskFull(PosixException reason) throws IOException {
         if (reason.errno() != Errno.ENOSPC && reason.errno() != Errno.EDQUOT) {
             throw reason;
         }
@@ -455,25 +475,25 @@ final class SegmentAllocator implements AutoCloseable {
     }
 
     WritePathChoice writePath() {
-        return choice;
+        return writePathChoice;
     }
 
     /**
-     * Returns the next segment immediately. If it is not fully zeroed yet, the rest is only
-     * reserved.
+     * Returns the next segment as soon as possible. If the filler has not zeroed all of it yet, the
+     * rest is only reserved. Without a filler, this call zeroes the whole segment.
      */
     Prepared take() throws IOException {
-        return take(true);
+        return take(/* hurry= */ true);
     }
 
     /** Returns the next segment once it is fully zeroed. */
     Prepared takeComplete() throws IOException {
-        return take(false);
+        return take(/* hurry= */ false);
     }
 
     /**
-     * Returns a segment that is no larger than the last {@link #review} has found necessary. Only
-     * for an elastic log.
+     * Returns a segment that is no larger than the last {@link #review} has found necessary. Call
+     * this only for an elastic log.
      */
     Prepared takeSmaller() throws IOException {
         working.lock();
@@ -482,7 +502,7 @@ final class SegmentAllocator implements AutoCloseable {
             if (preparedBytes() > nextBytesMax) {
                 discard(closeUnused().orElseThrow());
             }
-            return take(true);
+            return take(/* hurry= */ true);
         } finally {
             nextBytesMax = Long.MAX_VALUE;
             working.unlock();
@@ -492,7 +512,7 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** Deletes a segment that has only zeros. Like a purged one, it is freed in steps. */
     private void discard(Path unused) throws IOException {
-        DiskFile file = disk.open(unused, 0, OpenFlag.WRITE);
+        DiskFile file = disk.open(unused, /* mode= */ 0, OpenFlag.WRITE);
         try {
             disk.unlink(unused);
         } catch (IOException | RuntimeException e) {
@@ -502,6 +522,7 @@ final class SegmentAllocator implements AutoCloseable {
         free(file);
     }
 
+    /** The size of the next segment, finished or not; 0 if none has been begun. */
     private long preparedBytes() {
         lock.lock();
         try {
@@ -521,7 +542,7 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** Whether the current or the next segment is much larger than the last review asks for. */
     boolean isTooLarge() {
-        return Math.max(sizes.current(), preparedBytes()) > SLACK * sizes.reviewed();
+        return Math.max(sizes.current(), preparedBytes()) > OVERSIZE_FACTOR_MAX * sizes.reviewed();
     }
 
     private Prepared take(boolean hurry) throws IOException {
@@ -565,9 +586,9 @@ final class SegmentAllocator implements AutoCloseable {
             isAwaited = false;
             Prepared taken = ready;
             ready = null;
-            sizes.begun(taken.bytes(), pace.position(), clock.monotonicNanos());
+            sizes.recordNewSegment(taken.bytes(), pace.position(), clock.monotonicNanos());
             pace.resize(taken.bytes(), taken.bytes());
-            pace.begin(0);
+            pace.begin(/* logPosition= */ 0);
             changed.signalAll();
             return taken;
         } finally {
@@ -591,11 +612,15 @@ final class SegmentAllocator implements AutoCloseable {
         wakeDriver();
     }
 
-    /** Call this before each purge, even if it finds nothing. */
+    /**
+     * Adapts the number of deleted files that may wait to be freed to the disk's free space. Call
+     * this before each purge, even if it finds nothing.
+     */
     void beginPurge() throws IOException {
         purged.beginPurge(isOutOfSpace() ? 0 : freeBytes() / options.segmentBytes());
     }
 
+    /** The free space of the disk, or 0 if it is unknown. */
     private long freeBytes() throws IOException {
         try {
             return disk.fileSystem(directory).availableBytes();
@@ -608,7 +633,7 @@ final class SegmentAllocator implements AutoCloseable {
     void free(DiskFile file) {
         purged.add(file);
         while (!hasFiller() && purged.shrink()) {
-            // Nobody else would do it.
+            // Without a filler, nobody would free the space later.
         }
         lock.lock();
         try {

@@ -12,7 +12,7 @@ import java.nio.file.Path;
 
 /**
  * The next log segment while {@link SegmentAllocator} prepares it: a new file that is filled with
- * zeros from its start, piece by piece. One thread at a time.
+ * zeros from its start, piece by piece. Only one thread at a time may use it.
  */
 final class SegmentDraft {
     /**
@@ -21,7 +21,10 @@ final class SegmentDraft {
      */
     private static final int DEVICE_PIECE_BYTES = 4 << 20;
 
-    /** The kernel maps its shared huge page of zeros here, which costs the process no memory. */
+    /**
+     * The source of the zeros. It is never written, so the kernel maps its shared huge page of
+     * zeros here, which costs the process no memory.
+     */
     private static final MemorySegment ZEROS =
             HugePages.allocate(Arena.global(), HugePages.BYTES).asReadOnly();
 
@@ -49,7 +52,7 @@ final class SegmentDraft {
         }
     }
 
-    /** The file as it is now. */
+    /** Returns the file as it is now, even if it is unfinished and not durable. */
     SegmentAllocator.Prepared asPrepared() {
         return new SegmentAllocator.Prepared(path, file, bytes);
     }
@@ -63,7 +66,8 @@ final class SegmentDraft {
     }
 
     /**
-     * Zeroes the next piece.
+     * Zeroes the next piece. If possible, the device produces the zeros itself, and otherwise
+     * {@code pieceBytes} of them are written.
      *
      * @param didDeviceZero what the previous call for this log returned. If false, the device is
      *     not asked again before the next file
@@ -77,8 +81,9 @@ final class SegmentDraft {
         if (!isByDevice) {
             length = Math.min(pieceBytes, bytes - zeroedTo);
             writer.pwrite(ZEROS.asSlice(0, length), zeroedTo);
-            if (!file.path().isDirect()) {
-                // Otherwise, the last sync would send the whole segment to the device at once.
+            if (!file.writePath().isDirect()) {
+                // Write the piece back now. Otherwise, the last sync would send the whole segment
+                // to the device at once.
                 writer.startWriteback(zeroedTo, length);
                 writer.awaitWriteback(zeroedTo, length);
             }

@@ -12,7 +12,7 @@ import java.nio.file.Path;
 
 /**
  * A locked segment of the write-ahead log, which writes and syncs blocks with the system calls of
- * its {@link WritePath}. One thread at a time.
+ * its {@link WritePath}. Only one thread at a time may use it.
  *
  * <p>The lock belongs to the descriptor that took it, and we hold it without a gap until {@link
  * #close}. A segment that was first opened for reading therefore keeps that descriptor open for its
@@ -22,25 +22,28 @@ final class SegmentFile implements AutoCloseable {
     private final DiskFile lockHolder;
     private final DiskFile writer;
     private final boolean sync;
-    private WritePath path;
+    private WritePath writePath;
 
-    /** Whether a write with RWF_DSYNC has succeeded. After that, no error means "not supported". */
+    /**
+     * Whether a write with RWF_DSYNC has succeeded. From then on, every error is a real failure,
+     * and is never taken to mean that the call is unsupported.
+     */
     private boolean isDsyncProven;
 
-    private SegmentFile(DiskFile lockHolder, DiskFile writer, WritePath path, boolean sync) {
+    private SegmentFile(DiskFile lockHolder, DiskFile writer, WritePath writePath, boolean sync) {
         this.lockHolder = lockHolder;
         this.writer = writer;
-        this.path = path;
+        this.writePath = writePath;
         this.sync = sync;
     }
 
     /** Opens or creates a file, locks it and prepares it for writing. */
-    static SegmentFile create(Disk disk, Path file, WritePath path, boolean sync)
+    static SegmentFile create(Disk disk, Path file, WritePath writePath, boolean sync)
             throws IOException {
-        DiskFile opened = open(disk, file, path.isDirect());
+        DiskFile opened = open(disk, file, writePath.isDirect());
         try {
             requireLock(opened);
-            return new SegmentFile(opened, opened, path, sync);
+            return new SegmentFile(opened, opened, writePath, sync);
         } catch (IOException | RuntimeException e) {
             opened.close();
             throw e;
@@ -60,14 +63,18 @@ final class SegmentFile implements AutoCloseable {
     }
 
     /** Takes over a file that is already open and locked, to append to it. */
-    static SegmentFile adopt(Disk disk, DiskFile locked, WritePath path, boolean sync)
+    static SegmentFile adopt(Disk disk, DiskFile locked, WritePath writePath, boolean sync)
             throws IOException {
         DiskFile writer =
-                path.isDirect()
+                writePath.isDirect()
                         ? disk.open(
-                                locked.path(), 0, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.DIRECT)
+                                locked.path(),
+                                /* mode= */ 0,
+                                OpenFlag.READ,
+                                OpenFlag.WRITE,
+                                OpenFlag.DIRECT)
                         : locked;
-        return new SegmentFile(locked, writer, path, sync);
+        return new SegmentFile(locked, writer, writePath, sync);
     }
 
     /**
@@ -91,7 +98,7 @@ final class SegmentFile implements AutoCloseable {
      * @param position multiple of 4096
      */
     void writeDurably(MemorySegment memory, long length, long position) throws IOException {
-        if (sync && path.isDsync()) {
+        if (sync && writePath.isDsync()) {
             try {
                 writer.pwriteDsync(memory, 0, length, position);
                 isDsyncProven = true;
@@ -101,7 +108,7 @@ final class SegmentFile implements AutoCloseable {
                     throw e;
                 }
                 // The kernel or the file system lacks this call, so from now on we sync separately.
-                path = path.withoutDsync();
+                writePath = writePath.withoutDsync();
             }
         }
         writer.pwrite(memory.asSlice(0, length), position);
@@ -119,8 +126,8 @@ final class SegmentFile implements AutoCloseable {
         return writer;
     }
 
-    WritePath path() {
-        return path;
+    WritePath writePath() {
+        return writePath;
     }
 
     @Override

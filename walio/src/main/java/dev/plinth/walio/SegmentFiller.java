@@ -6,7 +6,7 @@ import java.io.IOException;
  * Lets a caller run the background work of a write-ahead log on its own threads, so that many logs
  * can share a few threads. That work prepares the next segment and frees the space of old ones. The
  * log never waits for the caller's next {@link #doWork}: if it needs a segment that is not ready,
- * it finishes that segment itself. Any thread.
+ * it finishes that segment itself. Any thread may use this class.
  */
 public final class SegmentFiller {
     private final SegmentAllocator allocator;
@@ -25,7 +25,10 @@ public final class SegmentFiller {
         return allocator.step();
     }
 
-    /** How long the caller may sleep after a turn without work, unless the log wakes it. */
+    /**
+     * How long the caller may sleep after {@link #doWork} has returned false, unless the log wakes
+     * it.
+     */
     public long idleNanosMax() {
         return allocator.idleNanosMax();
     }

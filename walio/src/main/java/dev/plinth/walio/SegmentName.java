@@ -31,7 +31,10 @@ public record SegmentName(long sequence, long firstIndex) {
                         Long.parseUnsignedLong(matcher.group(2), 16)));
     }
 
-    /** Whether this name alone means that a directory contains a log. Only the suffix counts. */
+    /**
+     * Whether a file name ends in {@code .wal}. One such file, even with an otherwise invalid name,
+     * means that its directory contains a log.
+     */
     static boolean hasSuffix(String name) {
         return name.endsWith(SUFFIX);
     }

@@ -20,7 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
  *
  * <p>The server asks for a purge periodically. A log with a size limit ({@link
  * WriteAheadLog#limitTo}) also purges by itself, whenever it has released an eighth of that limit.
- * Any thread.
+ * Any thread may use this class.
  */
 final class SegmentPurge {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
@@ -75,16 +75,16 @@ final class SegmentPurge {
     }
 
     /**
-     * Runs the purge that the limit has caused, if it is still due. The log writer calls this
-     * before it takes a new segment, so that a late filler does not let the log grow beyond its
-     * limit.
+     * Runs the purge that the limit has caused, if it is still due. It deletes unlocked segments
+     * until the log takes at most half of the limit. The log writer calls this before it takes a
+     * new segment, so that a late filler does not let the log grow beyond its limit.
      */
     void purgeToLimit() throws IOException {
         if (!isDue.getAndSet(false) || isStopped) {
             return;
         }
         try {
-            var _ = run(Integer.MAX_VALUE, allocator.limitBytes() / 2);
+            var _ = run(/* segmentsMax= */ Integer.MAX_VALUE, allocator.limitBytes() / 2);
         } catch (PosixException e) {
             // Without a free descriptor, the files can wait for the next purge.
             if (e.errno() != Errno.EMFILE && e.errno() != Errno.ENFILE) {
@@ -94,14 +94,16 @@ final class SegmentPurge {
     }
 
     /**
-     * Deletes the oldest unlocked segments until {@code segmentsMax} are left, and returns them. An
-     * elastic log with a low write rate also deletes what exceeds twice that many segments of the
-     * size it needs.
+     * Deletes the oldest unlocked segments until {@code segmentsMax} are left, and returns the
+     * deleted files. If the write rate of an elastic log needs only smaller segments, the log also
+     * keeps at most the bytes of {@code 2 * segmentsMax} such segments.
      */
     List<Path> run(int segmentsMax) throws IOException {
-        long wanted = allocator.sizes().reviewed();
+        long suitableSegmentBytes = allocator.sizes().reviewed();
         long bytesMax =
-                wanted < options.segmentBytes() ? 2L * segmentsMax * wanted : Long.MAX_VALUE;
+                suitableSegmentBytes < options.segmentBytes()
+                        ? 2L * segmentsMax * suitableSegmentBytes
+                        : Long.MAX_VALUE;
         return run(segmentsMax, bytesMax);
     }
 
@@ -109,7 +111,8 @@ final class SegmentPurge {
      * Deletes until {@code segmentsMax} are left; 0 keeps all. Returns the deleted files. It is
      * synchronized because two purges at once would try to delete the same file.
      *
-     * @param bytesMax further unlocked segments are deleted while all together are larger
+     * @param bytesMax further unlocked segments are deleted while the total size of the segments
+     *     exceeds this
      */
     private synchronized List<Path> run(int segmentsMax, long bytesMax) throws IOException {
         List<Path> removed = new ArrayList<>();
@@ -122,6 +125,8 @@ final class SegmentPurge {
         for (int i = 0; i < excess; i++) {
             Path path = directory.resolve(names.get(i));
             if (!removeUnlessLocked(path)) {
+                // Warn only if the lock keeps more segments than segmentsMax, and not merely more
+                // bytes than bytesMax.
                 if (i < names.size() - segmentsMax) {
                     LOG.log(System.Logger.Level.WARNING, "failed to lock file: path={0}", path);
                 }
@@ -149,7 +154,7 @@ final class SegmentPurge {
     }
 
     private boolean removeUnlessLocked(Path path) throws IOException {
-        DiskFile file = disk.open(path, 0, OpenFlag.READ, OpenFlag.WRITE);
+        DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE);
         try {
             if (!file.tryLock(LockKind.OFD_EXCLUSIVE)) {
                 file.close();

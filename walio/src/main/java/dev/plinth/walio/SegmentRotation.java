@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
 final class SegmentRotation {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
 
-    /** Freeing more than this at once would delay the commits of all logs on the disk. */
+    /**
+     * The most unused space that is cut off the end of a finished segment. Freeing more at once
+     * would delay the commits of all logs on the disk.
+     */
     private static final long TRIMMED_BYTES_MAX = 1 << 20;
 
     private final Disk disk;
@@ -89,12 +92,15 @@ final class SegmentRotation {
         unnamed = temporary;
     }
 
-    /** Whether the log exists for other programs and for the next start. */
+    /**
+     * Whether the first segment has its final name. Only then does the log exist for other programs
+     * and for the next start.
+     */
     boolean isNamed() {
         return unnamed == null;
     }
 
-    /** Gives the first segment its final name, unless it has it. */
+    /** Gives the first segment its final name, unless it already has it. */
     void nameFirst() throws IOException {
         Path temporary = unnamed;
         if (temporary == null) {
@@ -124,15 +130,16 @@ final class SegmentRotation {
     /**
      * Starts a new segment. The old one must be fully durable.
      *
-     * @param isEarly whether the log leaves its segment for a smaller one
+     * @param isEarly whether an elastic log leaves its segment before it is full, to continue in a
+     *     smaller one
      * @param firstIndex the index in the new segment's name
      * @param mark a snapshot mark to repeat in the new segment's head, or null
      */
     void rotate(boolean isEarly, long firstIndex, @Nullable SnapshotMark mark) throws IOException {
-        trim();
+        trimOldSegment();
         SegmentAllocator.Prepared next = isEarly ? allocator.takeSmaller() : allocator.take();
         SegmentName name = new SegmentName(tailName.sequence() + 1, firstIndex);
-        tail.goTo(next.file());
+        tail.switchTo(next.file());
         tailName = name;
         Path temporary = hideFromEtcd(next.path());
         putHead(mark);
@@ -147,16 +154,20 @@ final class SegmentRotation {
                 LOG.log(allocator.routineLevel(), "created a new WAL segment: path={0}", path));
     }
 
-    /** Ends the segment with its last record, as etcd does. Readers also accept zeros after it. */
-    private void trim() throws IOException {
+    /**
+     * Truncates the segment after its last record, as etcd does, unless that would free too much.
+     * Readers also accept zeros after the last record.
+     */
+    private void trimOldSegment() throws IOException {
         if (allocator.sizes().current() - tail.position() <= TRIMMED_BYTES_MAX) {
             tail.file().writer().ftruncate(tail.position());
         }
     }
 
     /**
-     * Durably renames an empty segment before it gets records. After a crash, etcd would take a
-     * file with the old name for an empty one, see {@link TemporaryFiles}.
+     * Durably renames an empty segment before it gets records. Its old name is {@code 0.tmp} or
+     * {@code 1.tmp}. After a crash, etcd would use a file with such a name as a segment without
+     * emptying it, see {@link TemporaryFiles}.
      */
     private Path hideFromEtcd(Path empty) throws IOException {
         Path hidden = TemporaryFiles.forHead(empty);

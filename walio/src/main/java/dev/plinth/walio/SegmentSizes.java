@@ -9,12 +9,13 @@ import java.util.concurrent.TimeUnit;
  * is not elastic always gets its one configured size.
  *
  * <p>{@link #next} sizes each new segment. A periodic {@link #review} notices when the load has
- * dropped, which a log that no longer fills its segment would never find out otherwise. Any thread.
+ * dropped, which a log that no longer fills its segment would never find out otherwise. Any thread
+ * may use this class.
  */
 final class SegmentSizes {
     private static final long SEGMENT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** A shorter time says too little about the load. */
+    /** The least time between two reviews. A shorter time says too little about the load. */
     static final long REVIEW_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
 
     /**
@@ -23,24 +24,30 @@ final class SegmentSizes {
      */
     private static final int GROWTH_MAX = 8;
 
-    /** A segment takes at most this part of the disk's free space, which other logs need too. */
-    private static final int FREE_PARTS = 16;
+    /**
+     * A segment takes at most the disk's free space divided by this, because other logs need space
+     * too.
+     */
+    private static final int FREE_SPACE_DIVISOR = 16;
 
     private final long smallest;
     private final long largest;
 
     private volatile long current;
+    // At which offset, and when, the log began to write to the current segment.
     private long begunPosition;
     private long begunNanos;
 
-    // The segment before the current one.
+    // How much the log wrote to the previous segment, and when it began to.
     private long previousBytes;
     private long previousBegunNanos;
 
-    /** What the log has written since the last review, before {@link #countedPosition}. */
+    /** The bytes that the log has written to earlier segments since the last review. */
     private long unreviewedBytes;
 
+    /** The offset in the current segment from which the next review counts. */
     private long countedPosition;
+
     private long reviewedNanos;
     private volatile long reviewed;
 
@@ -55,7 +62,7 @@ final class SegmentSizes {
     }
 
     /** Notes that the log was opened in an existing segment of this size, at this offset. */
-    synchronized void found(long fileBytes, long position) {
+    synchronized void recordOpened(long fileBytes, long position) {
         current = Math.clamp(fileBytes - fileBytes % FrameBuffer.BLOCK, smallest, largest);
         begunPosition = position;
         countedPosition = position;
@@ -65,7 +72,7 @@ final class SegmentSizes {
      * Notes that the log has left its segment at {@code leftPosition}, for a new one of {@code
      * bytes}.
      */
-    synchronized void begun(long bytes, long leftPosition, long nowNanos) {
+    synchronized void recordNewSegment(long bytes, long leftPosition, long nowNanos) {
         unreviewedBytes += leftPosition - countedPosition;
         countedPosition = 0;
         previousBytes = leftPosition - begunPosition;
@@ -85,7 +92,7 @@ final class SegmentSizes {
      * one. The current one alone may have just begun with one large write.
      */
     synchronized long next(long position, long freeBytes, long nowNanos) {
-        long bytesMax = Math.min(GROWTH_MAX * current, freeBytes / FREE_PARTS);
+        long bytesMax = Math.min(GROWTH_MAX * current, freeBytes / FREE_SPACE_DIVISOR);
         return forPace(
                 previousBytes + position - begunPosition, nowNanos - previousBegunNanos, bytesMax);
     }

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record SnapshotMark(long index, long term, byte @Nullable [] confState) {
     /** The mark at the start of every new log. */
-    public static final SnapshotMark START = new SnapshotMark(0, 0, null);
+    public static final SnapshotMark START =
+            new SnapshotMark(/* index= */ 0, /* term= */ 0, /* confState= */ null);
 
     /** Whether both marks refer to the same log entry. */
     public boolean isSamePosition(SnapshotMark other) {

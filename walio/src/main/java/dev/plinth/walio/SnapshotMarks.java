@@ -17,9 +17,9 @@ public final class SnapshotMarks {
     private SnapshotMarks() {}
 
     /**
-     * The marks that a member can start from, sorted by index: those that the last hard state has
-     * committed. As in etcd, a record that is cut off counts as the end of the log, even if more
-     * segments follow. Any other damage throws.
+     * Returns the marks that a member can start from, sorted by index. These are the marks whose
+     * index is at most the last hard state's commit index. As in etcd, a record that is cut off
+     * counts as the end of the log, even if more segments follow. Any other damage throws.
      *
      * <p>Damage in an old segment does not matter if a later one has a mark: a start from there
      * does not read the old segment.
@@ -31,10 +31,10 @@ public final class SnapshotMarks {
      *     the last hard state's. etcd does not check this
      */
     public static List<SnapshotMark> valid(Disk disk, Path directory) throws IOException {
-        LogDirectory names = new LogDirectory(disk, directory);
-        List<DiskFile> files = names.openForReading(names.segments());
+        LogDirectory logDirectory = new LogDirectory(disk, directory);
+        List<DiskFile> files = logDirectory.openForReading(logDirectory.segments());
         try {
-            return behindDamage(files);
+            return collectSkippingDamage(files);
         } finally {
             for (DiskFile file : files) {
                 file.close();
@@ -47,7 +47,7 @@ public final class SnapshotMarks {
      * marks that a crashed process left only in the page cache. Call this before you change other
      * files because of such a mark. {@link WriteAheadLog#open} does it by itself.
      *
-     * @throws IOException also if the log is open
+     * @throws IOException if the disk fails, or if a process has the log open for writing
      */
     public static void makeDurable(Disk disk, Path directory, SnapshotMark mark)
             throws IOException {
@@ -59,9 +59,11 @@ public final class SnapshotMarks {
      * the later segments are returned instead. If those have none, damage is thrown, and a cut-off
      * record counts as the end.
      */
-    private static List<SnapshotMark> behindDamage(List<DiskFile> files) throws IOException {
+    private static List<SnapshotMark> collectSkippingDamage(List<DiskFile> files)
+            throws IOException {
         List<SnapshotMark> before = List.of();
         WalException damage = null;
+        // The first file after the place where reading stops.
         int next;
         try (RecordScanner scanner = new RecordScanner(files)) {
             try {
@@ -71,16 +73,16 @@ public final class SnapshotMarks {
                 damage = e;
                 // If a file's first crc does not continue the previous file, the damage is in the
                 // previous file, and this one is usable.
-                boolean isOfFileBefore =
+                boolean isPreviousFileDamaged =
                         e.kind() == WalException.Kind.CRC_MISMATCH
                                 && scanner.offset() == 0
                                 && scanner.fileIndex() > 0;
-                next = scanner.fileIndex() + (isOfFileBefore ? 0 : 1);
+                next = scanner.fileIndex() + (isPreviousFileDamaged ? 0 : 1);
             }
         }
         if (next < files.size()) {
             try {
-                List<SnapshotMark> marks = behindDamage(files.subList(next, files.size()));
+                List<SnapshotMark> marks = collectSkippingDamage(files.subList(next, files.size()));
                 if (!marks.isEmpty()) {
                     return marks;
                 }

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * word. If the range that it claims contains other records, the length word was damaged, and we
  * refuse the log too.
  *
- * <p>One thread; the caller holds the file's lock.
+ * <p>Only one thread may use a repair, and the caller must hold the file's lock.
  */
 final class TailRepair {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio");
@@ -57,9 +57,12 @@ final class TailRepair {
         this.size = file.size();
     }
 
-    /** Offset right after the last non-zero byte, at least {@link #end}. */
+    /**
+     * Returns the offset right after the last non-zero byte of the file, but at least {@link #end}.
+     * {@code piece} serves as the read buffer.
+     */
     private long endOfGarbage(MemorySegment piece) throws IOException {
-        long last = end;
+        long garbageEnd = end;
         for (long at = end; at < size; at += PIECE_BYTES) {
             long read = file.pread(piece.asSlice(0, Math.min(PIECE_BYTES, size - at)), at);
             if (!RecordScanner.isZero(piece, 0, read)) {
@@ -67,10 +70,10 @@ final class TailRepair {
                 while (piece.get(ValueLayout.JAVA_BYTE, i - 1) == 0) {
                     i--;
                 }
-                last = at + i;
+                garbageEnd = at + i;
             }
         }
-        return last;
+        return garbageEnd;
     }
 
     /** Rejects a log in which records continue after its apparent end. Changes nothing. */
@@ -153,8 +156,8 @@ final class TailRepair {
 
     /**
      * Finds a record before offset {@code to} whose crc continues that of the seemingly torn
-     * record. The crc tells a real successor from log records that a client has stored inside a
-     * value. Returns its offset, or -1 if there is none.
+     * record. The crc distinguishes a real successor from log records that a client has stored
+     * inside a value. Returns its offset, or -1 if there is none.
      */
     private long findSuccessor(Arena arena, long to) throws IOException {
         MemorySegment rest = arena.allocate(to - end);
@@ -165,7 +168,7 @@ final class TailRepair {
         try {
             // The crc comes before the data, whose length is not reliable.
             while (fields.next() && fields.number() < 2) {
-                // This is the type.
+                // Skips field 1, the record's type. Field 2 is the crc.
             }
             crc = (int) fields.varint();
         } catch (MalformedMessageException e) {
@@ -185,11 +188,16 @@ final class TailRepair {
         return -1;
     }
 
+    /**
+     * Bytes that have the form of a record.
+     *
+     * @param next the offset at which the following record would begin
+     */
     private record Candidate(int crc, long dataOffset, int dataLength, long next) {}
 
     /**
-     * Parses the bytes at an offset as a record, without checking its crc. Returns null if they are
-     * none.
+     * Parses the bytes at an offset as a record, without checking its crc. Returns null if they do
+     * not form a record.
      */
     private static @Nullable Candidate candidate(
             MemorySegment bytes, long at, long length, ProtoFields fields) {
@@ -210,6 +218,7 @@ final class TailRepair {
         fields.reset(bytes, at + Frame.WORD_BYTES, recordBytes);
         try {
             while (fields.next()) {
+                // A walpb.Record has the fields type 1, crc 2 and data 3.
                 switch (fields.number()) {
                     case 1 -> type = fields.varint();
                     case 2 -> crc = (int) fields.varint();
@@ -238,7 +247,8 @@ final class TailRepair {
      */
     void clearSpaceBehindEnd(boolean isTorn, long fullSize) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment piece = arena.allocate(Math.min(PIECE_BYTES, size), 4096);
+            MemorySegment piece =
+                    arena.allocate(Math.min(PIECE_BYTES, size), /* byteAlignment= */ 4096);
             long garbageEnd = endOfGarbage(piece);
             if (isTorn) {
                 LOG.log(System.Logger.Level.INFO, "repairing: path={0}", file.path());
@@ -270,7 +280,10 @@ final class TailRepair {
         }
     }
 
-    /** The copy only helps to analyse the damage, so a full disk must not prevent the start. */
+    /**
+     * Copies the file to {@code NAME.broken}. The copy only helps to analyse the damage, so a full
+     * disk must not prevent the start.
+     */
     private void keepCopy(MemorySegment piece) throws IOException {
         Path target = file.path().resolveSibling(file.path().getFileName() + ".broken");
         try {

@@ -12,8 +12,8 @@ import java.lang.foreign.MemorySegment;
 /**
  * Writes new records to the end of the write-ahead log. It buffers records until the next commit;
  * the buffer mirrors the file's blocks, starting with the last partly filled one. A commit rewrites
- * that block. This is safe because its durable bytes do not change, see {@link WriteAheadLog}. Only
- * the log writer uses this.
+ * that block. This is safe because its durable bytes do not change, and a disk writes each sector
+ * completely or not at all, see {@link WriteAheadLog}. Only the log writer uses this.
  */
 final class TailWriter {
     private final Clock clock;
@@ -46,8 +46,11 @@ final class TailWriter {
     /**
      * Loads the last, partly filled block from the file, so that the next batch follows the last
      * record.
+     *
+     * @param end the file offset right after the last record
+     * @param crc the running crc after that record
      */
-    void goOn(DiskFile reader, long end, int crc) throws IOException {
+    void continueAfter(DiskFile reader, long end, int crc) throws IOException {
         bufferPosition = end - end % FrameBuffer.BLOCK;
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment block =
@@ -65,7 +68,7 @@ final class TailWriter {
     }
 
     /** Continues at the start of another segment. The crc chain carries on. */
-    void goTo(SegmentFile next) {
+    void switchTo(SegmentFile next) {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
         file = next;
         bufferPosition = 0;
@@ -73,7 +76,7 @@ final class TailWriter {
         buffer.clear();
     }
 
-    /** Makes the buffer small. All records must be durable. */
+    /** Shrinks the buffer of an elastic log to its first size. All records must be durable. */
     void shrink() {
         buffer.shrink();
     }

@@ -16,29 +16,38 @@ import java.util.regex.Pattern;
  * has a log, such a file must therefore never contain anything but zeros.
  */
 final class TemporaryFiles {
-    /** Plinth 0.4.0 leaves purged segments as {@code recycled-*.tmp}, and under etcd's names. */
+    /**
+     * Matches the temporary files to delete at a start. Plinth 0.4.0 leaves purged segments as
+     * {@code recycled-*.tmp}, and also as {@code 0.tmp} and {@code 1.tmp}.
+     */
     private static final Pattern LEFTOVER = Pattern.compile("[01]\\.tmp|(recycled|probe)-.*\\.tmp");
 
     private TemporaryFiles() {}
 
-    /** The name of a segment that has only zeros. Two names take turns. */
-    static Path empty(Path directory, int number) {
+    /**
+     * The path of a segment that has only zeros: {@code 0.tmp} for an even number, and {@code
+     * 1.tmp} for an odd one.
+     */
+    static Path emptySegment(Path directory, int number) {
         return directory.resolve(number % 2 + ".tmp");
     }
 
     /**
-     * The name that such a segment has while it gets its head. etcd ignores it. The prefix makes
-     * older releases delete it.
+     * The path that an empty segment gets before its first records (its head) are written. etcd
+     * ignores this file. The prefix {@code probe-} makes older releases delete it.
      */
     static Path forHead(Path empty) {
         return empty.resolveSibling("probe-head.tmp");
     }
 
-    /** Fails if another process is creating a log in the directory. */
+    /**
+     * Fails if another process is creating a log in the directory, which shows in its lock on
+     * {@code 0.tmp}.
+     */
     static void requireNoCreator(Disk disk, Path directory) throws IOException {
-        Path first = empty(directory, 0);
+        Path first = emptySegment(directory, 0);
         if (disk.exists(first)) {
-            try (DiskFile file = disk.open(first, 0, OpenFlag.READ, OpenFlag.WRITE)) {
+            try (DiskFile file = disk.open(first, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE)) {
                 SegmentFile.requireLock(file);
             }
         }

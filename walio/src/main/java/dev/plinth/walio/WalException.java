@@ -23,7 +23,10 @@ public final class WalException extends IOException {
         LOCKED("fileutil: file already locked"),
         /** The stored crc differs from the computed one. */
         CRC_MISMATCH("walpb: crc mismatch"),
-        /** A record is cut off or was never completed. In the last segment, this is a torn tail. */
+        /**
+         * A record is cut off or was never completed. In the last segment, this is what a crash
+         * during a write leaves.
+         */
         UNEXPECTED_END("unexpected EOF"),
         /** A record, or the message inside it, is not valid protobuf. */
         MALFORMED("proto: cannot parse invalid wire-format data"),
@@ -76,7 +79,7 @@ public final class WalException extends IOException {
 
     /** Creates an exception about a file. */
     static WalException in(Kind kind, Path file, String message) {
-        return new WalException(kind, file, -1, message);
+        return new WalException(kind, file, /* offset= */ -1, message);
     }
 
     /**

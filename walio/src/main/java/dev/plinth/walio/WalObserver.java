@@ -22,11 +22,12 @@ public interface WalObserver {
     /** A file or directory was synced outside of a commit. */
     default void synced(long nanos) {}
 
-    /** The log continues in a new segment. */
+    /** The log continues in this new segment. */
     default void cut(Path segment) {}
 
     /**
-     * The log needed the next segment before it was fully zeroed, so part of it is only reserved.
+     * The log needed the next segment before it was filled with zeros, so part of it is only
+     * reserved. Commits to that part are slower.
      */
     default void fellBackToReservedSpace() {}
 

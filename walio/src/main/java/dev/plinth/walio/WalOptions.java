@@ -65,13 +65,27 @@ public record WalOptions(
             boolean zeroAhead,
             boolean sync,
             WalObserver observer) {
-        this(segmentBytes, bufferBytes, writePath, backgroundFiller, zeroAhead, sync, observer, 0);
+        this(
+                segmentBytes,
+                bufferBytes,
+                writePath,
+                backgroundFiller,
+                zeroAhead,
+                sync,
+                observer,
+                /* quietSegmentBytes= */ 0);
     }
 
     /** The server's options. */
     public static WalOptions defaults() {
         return new WalOptions(
-                SEGMENT_BYTES, BUFFER_BYTES, Optional.empty(), true, true, true, WalObserver.NONE);
+                SEGMENT_BYTES,
+                BUFFER_BYTES,
+                Optional.empty(),
+                /* backgroundFiller= */ true,
+                /* zeroAhead= */ true,
+                /* sync= */ true,
+                WalObserver.NONE);
     }
 
     /** Returns these options with another segment size. */
@@ -166,11 +180,19 @@ public record WalOptions(
     }
 
     /**
-     * Returns these options for an elastic log with this smallest segment, and without a thread.
+     * Returns these options for an elastic log with this smallest segment, and without a filler
+     * thread.
      */
     public WalOptions withQuietSegmentBytes(long bytes) {
         return new WalOptions(
-                segmentBytes, bufferBytes, writePath, false, zeroAhead, sync, observer, bytes);
+                segmentBytes,
+                bufferBytes,
+                writePath,
+                /* backgroundFiller= */ false,
+                zeroAhead,
+                sync,
+                observer,
+                bytes);
     }
 
     /**

@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The write-ahead log, in etcd's format. It stores raft's entries and hard state, in a series of
- * files called segments.
+ * files called segments. It also stores <em>snapshot marks</em>, after which a restart may begin
+ * its replay.
  *
  * <p>One thread, the log writer, appends the records of a batch and then commits them. A commit is
  * a single write that returns once the data is on stable storage. Meanwhile, other threads queue
@@ -47,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A record costs one copy and one crc pass, with no allocation and no system call. A commit
  * costs one system call. A new segment (every 64 MB) costs another write and two syncs of the
- * directory.
+ * directory. Background work, called the <em>filler</em>, fills it with zeros in advance.
  *
  * <p>An {@linkplain WalOptions#isElastic elastic} log grows with its load by itself. It becomes
  * small again through {@link #review}, {@link #shrink} and {@link #purge}.
@@ -56,7 +57,10 @@ import org.jspecify.annotations.Nullable;
  * {@link #close}. The other methods document their own rules.
  */
 public final class WriteAheadLog implements AutoCloseable {
-    /** An elastic log that needs more than this many segments of the right size is too large. */
+    /**
+     * An elastic log is oversized if its locked segments take more bytes than this many segments of
+     * the size that its load needs.
+     */
     private static final int NEEDED_SEGMENTS_MAX = 8;
 
     private final Clock clock;
@@ -70,6 +74,8 @@ public final class WriteAheadLog implements AutoCloseable {
     private final TailWriter tail;
     private final SegmentRotation rotation;
     private final SegmentPurge purge;
+
+    /** The first failure of a write or sync; null while the log is usable. */
     private final AtomicReference<@Nullable Throwable> fence = new AtomicReference<>();
 
     /**
@@ -79,7 +85,10 @@ public final class WriteAheadLog implements AutoCloseable {
     private long lastSavedIndex;
 
     private volatile SnapshotMark newestMark = SnapshotMark.START;
-    private final ReplayPoints points = new ReplayPoints();
+
+    /** Places in the current segment to which a later {@link #resume} may skip. */
+    private final ReplayPoints replayPoints = new ReplayPoints();
+
     private volatile @Nullable ClosedLog closedLog;
 
     private volatile boolean isClosed;
@@ -150,8 +159,8 @@ public final class WriteAheadLog implements AutoCloseable {
     public static WriteAheadLog createAtFirstCommit(
             Disk disk, Clock clock, Path directory, byte[] metadata, WalOptions options)
             throws IOException {
-        LogDirectory names = new LogDirectory(disk, directory);
-        if (names.hasLog()) {
+        LogDirectory logDirectory = new LogDirectory(disk, directory);
+        if (logDirectory.hasLog()) {
             throw WalException.in(
                     WalException.Kind.ALREADY_EXISTS,
                     directory,
@@ -168,14 +177,21 @@ public final class WriteAheadLog implements AutoCloseable {
         SegmentAllocator allocator = new SegmentAllocator(disk, clock, directory, options, choice);
         WriteAheadLog log = null;
         try {
-            allocator.start(0, 0);
+            allocator.start(/* logPosition= */ 0, /* fileBytes= */ 0);
             SegmentAllocator.Prepared first = allocator.takeComplete();
             HeldSegments held = new HeldSegments();
-            held.add(new SegmentName(0, 0), first.file());
-            Replay nothing = new Replay(SnapshotMark.START);
+            held.add(new SegmentName(/* sequence= */ 0, /* firstIndex= */ 0), first.file());
+            Replay emptyReplay = new Replay(SnapshotMark.START);
             log =
                     new WriteAheadLog(
-                            disk, clock, names, options, metadata, nothing, allocator, held);
+                            disk,
+                            clock,
+                            logDirectory,
+                            options,
+                            metadata,
+                            emptyReplay,
+                            allocator,
+                            held);
             log.writeFirst(first.path());
             return log;
         } catch (IOException | RuntimeException e) {
@@ -187,6 +203,9 @@ public final class WriteAheadLog implements AutoCloseable {
         }
     }
 
+    /**
+     * Durably writes the first records of a new log. Its segment keeps the temporary name for now.
+     */
     private void writeFirst(Path temporary) throws IOException {
         rotation.putHead(SnapshotMark.START);
         writeBuffer();
@@ -212,9 +231,9 @@ public final class WriteAheadLog implements AutoCloseable {
             long requiredIndex,
             WalOptions options)
             throws IOException {
-        LogDirectory names = new LogDirectory(disk, directory);
-        Recovery recovery = Recovery.run(disk, names, from, requiredIndex);
-        return open(disk, clock, names, recovery, options);
+        LogDirectory logDirectory = new LogDirectory(disk, directory);
+        Recovery recovery = Recovery.run(disk, logDirectory, from, requiredIndex);
+        return open(disk, clock, logDirectory, recovery, options);
     }
 
     /**
@@ -234,19 +253,23 @@ public final class WriteAheadLog implements AutoCloseable {
             long requiredIndex,
             WalOptions options)
             throws IOException {
-        LogDirectory names = new LogDirectory(disk, directory);
-        Recovery recovery = Recovery.resume(disk, names, closed, requiredIndex);
+        LogDirectory logDirectory = new LogDirectory(disk, directory);
+        Recovery recovery = Recovery.resume(disk, logDirectory, closed, requiredIndex);
         if (recovery == null) {
             return Optional.empty();
         }
 
-        return Optional.of(open(disk, clock, names, recovery, options));
+        return Optional.of(open(disk, clock, logDirectory, recovery, options));
     }
 
     private static WriteAheadLog open(
-            Disk disk, Clock clock, LogDirectory names, Recovery recovery, WalOptions options)
+            Disk disk,
+            Clock clock,
+            LogDirectory logDirectory,
+            Recovery recovery,
+            WalOptions options)
             throws IOException {
-        Path directory = names.path();
+        Path directory = logDirectory.path();
         HeldSegments held = new HeldSegments();
         SegmentAllocator allocator = null;
         WriteAheadLog log = null;
@@ -262,13 +285,13 @@ public final class WriteAheadLog implements AutoCloseable {
                     new WriteAheadLog(
                             disk,
                             clock,
-                            names,
+                            logDirectory,
                             options,
                             recovery.replay().requireMetadata(directory),
                             recovery.replay(),
                             allocator,
                             held);
-            log.goOn(recovery, recovery.replay());
+            log.continueAfterRecovery(recovery, recovery.replay());
             allocator.start(log.position(), recovery.last().size());
             return log;
         } catch (IOException | RuntimeException e) {
@@ -293,17 +316,17 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     /** Prepares a recovered log for appending after its last record. */
-    private void goOn(Recovery recovery, Replay found) throws IOException {
-        tail.goOn(recovery.last(), recovery.end(), recovery.crc());
+    private void continueAfterRecovery(Recovery recovery, Replay found) throws IOException {
+        tail.continueAfter(recovery.last(), recovery.end(), recovery.crc());
         lastSavedIndex = found.lastSavedIndex();
         newestMark = found.snapshot();
         found.state().ifPresent(state -> rotation.rememberState(state.bytes()));
         if (recovery.end() == 0) {
-            // If syncs are off, a power loss can leave an empty segment. Without a head, no later
-            // start could read from it.
-            rotation.putHead(null);
+            // If syncs are off, a power loss can leave an empty segment. Without its first records
+            // (the crc, the metadata and the hard state), no later start could read from it.
+            rotation.putHead(/* mark= */ null);
         }
-        points.passed(position(), tail.crc(), lastSavedIndex);
+        replayPoints.passed(position(), tail.crc(), lastSavedIndex);
     }
 
     /**
@@ -371,7 +394,7 @@ public final class WriteAheadLog implements AutoCloseable {
      */
     public void appendState(byte[] state) throws IOException {
         makeRoom(state.length);
-        points.stateAt(position());
+        replayPoints.stateAt(position());
         tail.put(Frame.TYPE_STATE, state, 0, state.length);
         rotation.rememberState(state);
     }
@@ -430,7 +453,7 @@ public final class WriteAheadLog implements AutoCloseable {
     private void makeRoom(int dataBytes) throws IOException {
         requireUsable();
         if (!hasUncommitted() && rotation.isNamed() && position() >= allocator.sizes().current()) {
-            cut(false, null);
+            cut(/* isEarly= */ false, /* mark= */ null);
         }
         if (!tail.hasRoomFor(dataBytes) && hasUncommitted()) {
             writeBuffer();
@@ -449,13 +472,14 @@ public final class WriteAheadLog implements AutoCloseable {
             throw fence(e);
         }
         allocator.committed(position());
-        points.passed(position(), tail.crc(), lastSavedIndex);
+        replayPoints.passed(position(), tail.crc(), lastSavedIndex);
     }
 
     /**
      * Starts a new segment.
      *
-     * @param isEarly whether the log leaves its segment for a smaller one
+     * @param isEarly whether an elastic log leaves its segment before it is full, to continue in a
+     *     smaller one
      * @param mark null, or a snapshot mark that no entry follows. The new segment then repeats the
      *     mark, and has its index in its name, so that a start from there needs no older segment
      */
@@ -463,7 +487,7 @@ public final class WriteAheadLog implements AutoCloseable {
         Check.that(!hasUncommitted(), "a segment ends with records that are not written");
         try {
             purge.purgeToLimit();
-            points.clear();
+            replayPoints.clear();
             rotation.rotate(isEarly, mark == null ? lastSavedIndex + 1 : mark.index(), mark);
         } catch (IOException | RuntimeException | Error e) {
             throw fence(e);
@@ -501,9 +525,9 @@ public final class WriteAheadLog implements AutoCloseable {
     }
 
     /**
-     * Commits, and makes the buffer of an elastic log small. If its segment is too large, goes on
-     * in a smaller one. If it ends with a snapshot mark at the given index, it also releases all
-     * older segments, which {@link #releaseTo} can only do after further entries.
+     * Commits, and makes the buffer of an elastic log small. If its segment is too large, the log
+     * continues in a smaller one. If the log ends with a snapshot mark at the given index, it also
+     * releases all older segments, which {@link #releaseTo} can only do after further entries.
      *
      * @param durableIndex the caller needs no entry up to here any more, and the log's hard state
      *     says that they are committed; 0 keeps all segments
@@ -518,17 +542,17 @@ public final class WriteAheadLog implements AutoCloseable {
                 && mark.index() == durableIndex
                 && lastSavedIndex == durableIndex
                 && mark.confState() != null) {
-            cut(true, mark);
+            cut(/* isEarly= */ true, mark);
             HeldSegments.unlock(held.releaseOlder());
         } else if (allocator.isTooLarge()) {
-            cut(true, null);
+            cut(/* isEarly= */ true, /* mark= */ null);
         }
         tail.shrink();
     }
 
     /**
-     * Leaves the preparation of segments to the caller. Without a filler, the log prepares each
-     * segment when it needs it. Any thread.
+     * Returns the <em>filler</em>, with which the caller prepares the next segment on its own
+     * threads. Without a filler, the log prepares each segment when it needs it. Any thread.
      *
      * @param wakeUp runs on any thread when the filler has work
      * @throws IllegalStateException if the log has a filler thread
@@ -628,7 +652,7 @@ public final class WriteAheadLog implements AutoCloseable {
      * {@link #purge}. So the log stays within the limit if the caller calls {@link #releaseTo} each
      * time it has written a quarter of the limit. Any thread.
      *
-     * @param bytes gives the limit, which may change. Any thread may ask it
+     * @param bytes gives the limit, which may change. Any thread may call it
      * @throws IllegalStateException if the log is not elastic
      */
     public void limitTo(LongSupplier bytes) {
@@ -679,8 +703,8 @@ public final class WriteAheadLog implements AutoCloseable {
             try {
                 allocator.close();
             } finally {
-                // If the start of a segment failed, only the tail has it. Closing twice is
-                // harmless.
+                // If the switch to a new segment has failed, only the tail writer has that file.
+                // Otherwise it is closed twice, which is harmless.
                 try (SegmentFile _ = tail.file()) {
                     held.closeAll();
                 }
@@ -711,7 +735,7 @@ public final class WriteAheadLog implements AutoCloseable {
 
     private ClosedLog describe() {
         SnapshotMark mark = newestMark;
-        ReplayPoints.Point point = points.forMark(mark.index());
+        ReplayPoints.Point point = replayPoints.forMark(mark.index());
         return new ClosedLog(
                 mark.index(),
                 mark.term(),
@@ -742,7 +766,7 @@ public final class WriteAheadLog implements AutoCloseable {
                 + ":"
                 + position()
                 + " ("
-                + tail.file().path().label()
+                + tail.file().writePath().label()
                 + (isFenced() ? ", fenced" : "")
                 + ")";
     }

@@ -9,13 +9,13 @@ public enum WritePath {
      * O_DIRECT with one pwritev2(RWF_DSYNC). On devices that support FUA (forced unit access, a
      * write that bypasses the device's cache), this is a single command.
      */
-    DIRECT_DSYNC("direct+dsync", true, true),
+    DIRECT_DSYNC("direct+dsync", /* direct= */ true, /* dsync= */ true),
     /** O_DIRECT, pwrite, then fdatasync. */
-    DIRECT_FDATASYNC("direct+fdatasync", true, false),
+    DIRECT_FDATASYNC("direct+fdatasync", /* direct= */ true, /* dsync= */ false),
     /** Through the page cache, one pwritev2(RWF_DSYNC). */
-    BUFFERED_DSYNC("buffered+dsync", false, true),
+    BUFFERED_DSYNC("buffered+dsync", /* direct= */ false, /* dsync= */ true),
     /** Through the page cache, pwrite, then fdatasync. Works everywhere. */
-    BUFFERED_FDATASYNC("buffered+fdatasync", false, false);
+    BUFFERED_FDATASYNC("buffered+fdatasync", /* direct= */ false, /* dsync= */ false);
 
     private final String label;
     private final boolean direct;

@@ -36,16 +36,19 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
     /** How long the measurements for a new log may take. */
     static final long CREATE_LIMIT_NANOS = 2_000_000_000;
 
-    /** How long they may take for an existing log, whose clients are waiting for the restart. */
+    /**
+     * How long the measurements may take for an existing log, whose clients are waiting for the
+     * restart.
+     */
     static final long OPEN_LIMIT_NANOS = 300_000_000;
 
     /** Another path must take less than this fraction of the preferred one's time to replace it. */
     private static final double WORTHWHILE = 0.95;
 
     /**
-     * The fraction that applies instead if the other path gives up direct writes. The probe does
-     * not see what the page cache costs for long batches, and its figures differ by a tenth from
-     * start to start.
+     * The fraction that replaces {@link #WORTHWHILE} if the other path gives up direct writes. It
+     * is stricter because the measurement does not show what the page cache costs for long batches,
+     * and its figures differ by a tenth from start to start.
      */
     private static final double WORTH_THE_CACHE = 0.8;
 
@@ -61,7 +64,7 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
             Disk disk, Clock clock, Path directory, WalOptions options, long limitNanos)
             throws IOException {
         WritePath wanted = options.writePath().orElse(WritePath.DIRECT_DSYNC);
-        boolean isDirect = wanted.isDirect() && DirectWrites.work(disk, directory);
+        boolean isDirect = wanted.isDirect() && DirectWrites.areSupported(disk, directory);
         WritePathChoice unmeasured =
                 new WritePathChoice(isDirect ? wanted : wanted.buffered(), List.of());
         if (options.writePath().isPresent() || !options.sync()) {
@@ -79,6 +82,7 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
      */
     static WritePathChoice byTimings(List<Timings> measured) {
         Timings preferred = Collections.min(measured, Comparator.comparing(Timings::path));
+        // Quartile 2 is the median.
         List<Timings> sorted =
                 measured.stream()
                         .sorted(Comparator.comparingLong(each -> each.quartile(2)))
@@ -105,7 +109,7 @@ public record WritePathChoice(WritePath path, List<Figure> figures) {
                 .allMatch(number -> other.quartile(number) < preferred.quartile(number) * share);
     }
 
-    /** The measurements as one line for the log. */
+    /** The measurements as one line for a log message. */
     public String measured() {
         return figures.stream().map(Figure::toString).collect(Collectors.joining(", "));
     }

@@ -13,16 +13,17 @@ import java.util.List;
 
 /**
  * Measures each {@link WritePath} in the log's own directory. The paths take turns at durably
- * overwriting one block, each in its own temporary file of zeros. This takes about {@code 40 * 4}
- * syncs. On a slow disk, the probe ends early, when a sixth of its time limit has passed and each
- * path has three measurements. If it reaches the limit itself, it has no result. One thread.
+ * overwriting one block, each in its own temporary file of zeros. This takes 40 syncs for each of
+ * up to four paths. On a slow disk, the probe ends early, when a sixth of its time limit has passed
+ * and each path has three measurements. If it reaches the limit itself, it has no result. Only one
+ * thread may use a probe.
  */
 final class WritePathProbe {
     private static final int BLOCK = 4096;
     private static final int WARM_UP_ROUNDS = 8;
     private static final int ROUNDS = 32;
     private static final int ROUNDS_MIN = 3;
-    private static final int BUDGETS_IN_LIMIT = 6;
+    private static final int EARLY_END_DIVISOR = 6;
 
     private final Disk disk;
     private final Clock clock;
@@ -75,11 +76,11 @@ final class WritePathProbe {
      */
     List<Timings> measure(boolean isDirectPossible) throws IOException {
         List<Lane> lanes = new ArrayList<>();
-        long giveUp = clock.monotonicNanos() + limitNanos;
+        long giveUpNanos = clock.monotonicNanos() + limitNanos;
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment zeros = arena.allocate((long) (WARM_UP_ROUNDS + ROUNDS) * BLOCK, BLOCK);
             for (WritePath path : WritePath.values()) {
-                if (clock.monotonicNanos() > giveUp) {
+                if (clock.monotonicNanos() > giveUpNanos) {
                     return List.of();
                 }
                 if (isDirectPossible || !path.isDirect()) {
@@ -87,12 +88,13 @@ final class WritePathProbe {
                 }
             }
             MemorySegment block = arena.allocate(BLOCK, BLOCK).fill((byte) 1);
-            if (!run(lanes, block, giveUp)) {
+            if (!run(lanes, block, giveUpNanos)) {
                 return List.of();
             }
-            // A file switches to another path if the system refuses its own.
+            // A file switches to another write path if the system refuses its own. Its measurements
+            // are then left out.
             return lanes.stream()
-                    .filter(lane -> lane.file.path() == lane.path && !lane.nanos.isEmpty())
+                    .filter(lane -> lane.file.writePath() == lane.path && !lane.nanos.isEmpty())
                     .map(Lane::timings)
                     .toList();
         } catch (PosixException e) {
@@ -110,7 +112,7 @@ final class WritePathProbe {
 
     private Lane open(WritePath path, MemorySegment zeros) throws IOException {
         Path name = directory.resolve("probe-" + path.label() + ".tmp");
-        SegmentFile file = SegmentFile.create(disk, name, path, true);
+        SegmentFile file = SegmentFile.create(disk, name, path, /* sync= */ true);
         try {
             file.writer().ftruncate(0);
             file.writer().pwrite(zeros, 0);
@@ -123,11 +125,15 @@ final class WritePathProbe {
         }
     }
 
-    /** Returns false if the disk was too slow for enough measurements. */
-    private boolean run(List<Lane> lanes, MemorySegment block, long giveUp) throws IOException {
-        long end = clock.monotonicNanos() + limitNanos / BUDGETS_IN_LIMIT;
+    /**
+     * Times the writes of all lanes, and adds the times to them. Returns false if the disk was too
+     * slow for enough measurements.
+     */
+    private boolean run(List<Lane> lanes, MemorySegment block, long giveUpNanos)
+            throws IOException {
+        long earlyEndNanos = clock.monotonicNanos() + limitNanos / EARLY_END_DIVISOR;
         for (int round = 0; round < WARM_UP_ROUNDS + ROUNDS; round++) {
-            boolean isLate = clock.monotonicNanos() > end;
+            boolean isLate = clock.monotonicNanos() > earlyEndNanos;
             if (isLate && lanes.stream().allMatch(lane -> lane.nanos.size() >= ROUNDS_MIN)) {
                 return true;
             }
@@ -135,7 +141,7 @@ final class WritePathProbe {
                 // Alternate the direction, so that no path always runs after the same other one.
                 Lane lane = lanes.get(round % 2 == 0 ? i : lanes.size() - 1 - i);
                 long start = clock.monotonicNanos();
-                if (start > giveUp) {
+                if (start > giveUpNanos) {
                     return false;
                 }
                 lane.file.writeDurably(block, BLOCK, (long) round * BLOCK);

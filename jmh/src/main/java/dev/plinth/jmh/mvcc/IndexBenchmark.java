@@ -22,9 +22,10 @@ import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * Measures the key index with many keys on one thread: look-ups, counts and scans of a published
- * state, and puts that are published one by one, like on the apply thread. {@code -prof gc} shows
- * the garbage. At the end, it prints the native bytes per key.
+ * Measures the key index, which maps keys to their revisions, with many keys on one thread. It does
+ * look-ups, counts and scans, and puts that are <em>published</em> (made visible to readers) one by
+ * one, as in a member. {@code -prof gc} shows the garbage. At the end, it prints the native bytes
+ * per key.
  */
 @State(Scope.Benchmark)
 @BenchmarkMode(Mode.AverageTime)
@@ -47,7 +48,7 @@ public class IndexBenchmark {
     private byte[][] names;
     private long revision = 1;
 
-    /** The newest published state of the index. */
+    /** The root node of the newest published state of the index. */
     private int root;
 
     private int inserted;
@@ -69,8 +70,9 @@ public class IndexBenchmark {
     }
 
     private void put(byte[] key) {
-        index.put(key, ++revision, 0, state);
+        index.put(key, ++revision, /* sub= */ 0, state);
         root = index.publish();
+        // Begin a new epoch of readers, so that the index can reuse the nodes that it has replaced.
         index.published(epochs.advance());
     }
 
@@ -91,7 +93,7 @@ public class IndexBenchmark {
     /** Looks up the current state of a key. */
     @Benchmark
     public boolean get() {
-        return reader.find(root, anyKey(), Long.MAX_VALUE, state);
+        return reader.find(root, anyKey(), /* atRevision= */ Long.MAX_VALUE, state);
     }
 
     /** Counts the keys from a random one to the end. */
@@ -115,6 +117,7 @@ public class IndexBenchmark {
         return revision;
     }
 
+    /** Adds a new key. */
     @Benchmark
     public long insert() {
         put(name(random.nextInt(Integer.MAX_VALUE), keys + inserted++));

@@ -52,6 +52,7 @@ public final class WriteCosts {
     private static final int ROUNDS = 3;
     private static final long NO_LEASE = 0;
 
+    /** A kind of Kubernetes object, with its key prefix, its number of keys and its size. */
     private record Kind(String prefix, int keys, int valueBytes) {}
 
     private static final Kind LEASES = new Kind("/registry/leases/kube-node-lease/", 5_000, 500);
@@ -70,15 +71,18 @@ public final class WriteCosts {
     private final SplittableRandom random = new SplittableRandom(1);
     private final Backend backend;
     private final KeyValueStore store;
-    private long index;
-    private long lapNanos;
+
+    /** The raft index of the last put. Each put also advances the simulated clock by one step. */
+    private long entryIndex;
+
+    private long lastCpuNanos;
 
     private WriteCosts(Backend backend, KeyValueStore store) {
         this.backend = backend;
         this.store = store;
     }
 
-    /** Takes a directory on the disk to measure. */
+    /** Runs the measurement. The only argument is a directory on the disk to measure. */
     public static void main(String[] arguments) throws IOException {
         if (arguments.length != 1 || !Files.isDirectory(Path.of(arguments[0]))) {
             boolean isAsked = List.of(arguments).contains("--help");
@@ -146,33 +150,34 @@ public final class WriteCosts {
     private void put(Kind kind, int key, Costs costs) {
         byte[] value = new byte[kind.valueBytes];
         random.nextBytes(value);
-        backend.beginEntry(++index, /* term= */ 1);
+        backend.beginEntry(++entryIndex, /* term= */ 1);
         try (WriteView write = store.write()) {
             write.put((kind.prefix + key).getBytes(StandardCharsets.US_ASCII), value, NO_LEASE);
             write.end();
         } finally {
             backend.endEntry();
         }
-        long now = index * NANOS_PER_PUT;
+        long now = entryIndex * NANOS_PER_PUT;
         Committer committer = backend.committer();
-        lapNanos = threads.getCurrentThreadCpuTime();
-        costs.flushNanos += lap(committer.doFlushes(now));
-        costs.checkpointNanos += lap(committer.doCheckpoints(now) + committer.doWriteBehind());
+        lastCpuNanos = threads.getCurrentThreadCpuTime();
+        costs.flushNanos += cpuNanosOfStep(committer.doFlushes(now));
+        costs.checkpointNanos +=
+                cpuNanosOfStep(committer.doCheckpoints(now) + committer.doWriteBehind());
         // This includes saving the index, which the same thread does in a member.
-        costs.compactionNanos += lap(store.compactor().doWork(now));
+        costs.compactionNanos += cpuNanosOfStep(store.compactor().doWork(now));
     }
 
     /**
-     * Returns the CPU time since the last reading, or 0 if a step has done no work. Reading that
-     * clock is slow, so it is skipped then.
+     * Returns the CPU time of the step that has just run, and has returned {@code work}. If that is
+     * 0, this returns 0 without reading the clock, which is slow.
      */
-    private long lap(int work) {
+    private long cpuNanosOfStep(int work) {
         if (work == 0) {
             return 0;
         }
-        long before = lapNanos;
-        lapNanos = threads.getCurrentThreadCpuTime();
-        return lapNanos - before;
+        long before = lastCpuNanos;
+        lastCpuNanos = threads.getCurrentThreadCpuTime();
+        return lastCpuNanos - before;
     }
 
     /**
@@ -181,12 +186,14 @@ public final class WriteCosts {
      */
     private static double deviceBytes(Path folder) throws IOException {
         long device = (Long) Files.getAttribute(folder, "unix:dev");
+        // Linux splits a device number in this way.
         long major = (device >>> 8) & 0xfff;
         long minor = (device & 0xff) | ((device >>> 12) & 0xfff00);
         Path statistics = Path.of("/sys/dev/block/" + major + ":" + minor + "/stat");
         if (!Files.exists(statistics)) {
             return Double.NaN;
         }
+        // The seventh field counts the sectors written, which always have 512 bytes.
         String writtenSectors = Files.readString(statistics).strip().split("\\s+")[6];
         return Long.parseLong(writtenSectors) * 512.0;
     }

@@ -10,6 +10,10 @@ import java.util.stream.Stream;
 public final class BenchFolder {
     private BenchFolder() {}
 
+    /**
+     * Creates a folder whose name begins with {@code name}, in the directory that the property
+     * plinth.bench.dir names, or else in the temporary directory.
+     */
     static Path create(String name) throws IOException {
         String parent =
                 System.getProperty("plinth.bench.dir", System.getProperty("java.io.tmpdir"));

@@ -9,13 +9,15 @@ import java.util.Map;
 import java.util.function.IntFunction;
 
 /**
- * The cases of {@link StoreComparison}. In each round of a case, the stores take turns, so that
- * changes in the machine's speed affect all of them. Round 0 warms up compilers and caches, and
- * does not count.
+ * Runs the benchmark cases of {@link StoreComparison}. Each store is a process that takes text
+ * commands. {@link Content} builds the commands for puts and deletes, and tracks what the stores
+ * must contain. In each round of a case, the stores take turns, so that changes in the machine's
+ * speed affect all of them. Round 0 warms up compilers and caches, and does not count.
  *
- * <p>All stores get the same writes. Each round changes another fraction of the records, and these
- * fractions assume the present value of {@link #ROUNDS}. Each read is checked, and a scan checks
- * the whole content after writes.
+ * <p>All stores get the same writes. In the cases that change a filled store, each round takes
+ * other records than the earlier rounds. The fractions of the records that the cases use are chosen
+ * for the present value of {@link #ROUNDS}. Each read is checked, and a scan checks the whole
+ * content after writes.
  */
 final class ComparisonCases {
     static final int ROUNDS = 3;
@@ -35,7 +37,10 @@ final class ComparisonCases {
         double run(StoreProcess store, int round) throws IOException;
     }
 
-    /** A piece of a read case. Returns the nanoseconds that it took. */
+    /**
+     * One command of a read case, which starts at the record at position {@code from}. Returns the
+     * nanoseconds that it took.
+     */
     private interface Piece {
         long run(StoreProcess store, long from) throws IOException;
     }
@@ -62,11 +67,11 @@ final class ComparisonCases {
     ComparisonTable run() throws IOException {
         warmUp();
         Content content = fill();
-        reads(content);
-        changes(content);
-        load(count / 10, SMALL_VALUE_BYTES, "");
-        load(count / 50, LARGE_VALUE_BYTES, " of 4 KiB");
-        sequentialSize();
+        readCases(content);
+        changeCases(content);
+        measureLoad(count / 10, SMALL_VALUE_BYTES, /* nameSuffix= */ "");
+        measureLoad(count / 50, LARGE_VALUE_BYTES, " of 4 KiB");
+        measureSequentialSize();
         progress("done");
         return table;
     }
@@ -78,44 +83,45 @@ final class ComparisonCases {
     private void warmUp() throws IOException {
         progress("warming up");
         Content content = new Content(count / 100, SMALL_VALUE_BYTES);
-        all("open");
+        runOnAll("open");
         for (int batch : List.of(BATCH, 10, 10, BATCH)) {
-            all(content.put(LOAD_ORDER, 0, content.count(), batch));
-            all(content.delete(CHANGE_ORDER, 0, content.count() * 3 / 4, batch));
+            runOnAll(content.put(LOAD_ORDER, 0, content.count(), batch));
+            runOnAll(content.delete(CHANGE_ORDER, 0, content.count() * 3 / 4, batch));
         }
         check(content);
         closeAndClear();
     }
 
     /**
-     * Puts all records in random order. Large transactions save time, but they must grow with the
-     * store, because bbolt splits pages only when it commits.
+     * Puts all records in random order. Large transactions save time. But after the first, each is
+     * at most as large as the store so far, because bbolt splits pages only when it commits, and is
+     * slow in overfull ones.
      */
     private Content fill() throws IOException {
         progress("filling the stores");
         Content content = new Content(count, SMALL_VALUE_BYTES);
-        all("open");
+        runOnAll("open");
         for (int from = 0; from < count; ) {
             int to = Math.min(count, from + Math.clamp(from, BATCH, SETUP_BATCH_MAX));
-            all(content.put(LOAD_ORDER, from, to, to - from));
+            runOnAll(content.put(LOAD_ORDER, from, to, /* batch= */ to - from));
             from = to;
         }
         reopen("open", content);
         return content;
     }
 
-    private void reads(Content content) throws IOException {
+    private void readCases(Content content) throws IOException {
         long checksum = content.checksumOfScan();
-        timed("scan", count, (store, _) -> store.read("scan", checksum));
-        gets("random get", "get", content);
-        gets("random get, two threads", "get-twice", content);
-        gets("get in its own transaction, at best", "get-each", content);
-        gets("get in its own transaction, as the manual shows it", "copy-each", content);
+        measureReads("scan", count, (store, _) -> store.read("scan", checksum));
+        measureGets("random get", "get", content);
+        measureGets("random get, two threads", "get-twice", content);
+        measureGets("get in its own transaction, at best", "get-each", content);
+        measureGets("get in its own transaction, as the manual shows it", "copy-each", content);
     }
 
-    private void gets(String name, String command, Content content) throws IOException {
+    private void measureGets(String name, String command, Content content) throws IOException {
         int gets = count / 20;
-        timed(
+        measureReads(
                 name,
                 gets,
                 (store, from) ->
@@ -128,7 +134,7 @@ final class ComparisonCases {
      * Measures a case of reads. Each store cycles through the records, {@code records} at a time,
      * until the round's time is over.
      */
-    private void timed(String name, int records, Piece piece) throws IOException {
+    private void measureReads(String name, int records, Piece piece) throws IOException {
         Map<StoreProcess, Long> positions = new HashMap<>();
         measure(
                 name,
@@ -136,6 +142,8 @@ final class ComparisonCases {
                     long first = positions.getOrDefault(store, 0L);
                     long done = 0;
                     long nanos = 0;
+                    // The warm-up round takes twice as long. Positions wrap around after the last
+                    // whole group of records.
                     for (; nanos < (round == 0 ? 2 : 1) * readNanos; done += records) {
                         nanos += piece.run(store, (first + done) % (count - count % records));
                     }
@@ -148,47 +156,48 @@ final class ComparisonCases {
      * Measures deletes, durable commits, and overwrites after a long reader. The durable commits
      * put back some of the deleted records, so their keys are new.
      */
-    private void changes(Content content) throws IOException {
+    private void changeCases(Content content) throws IOException {
         int deletes = count / 40;
-        writes(
+        measureWrites(
                 "random delete",
                 deletes,
                 content,
                 from -> content.delete(CHANGE_ORDER, from, from + deletes, BATCH));
 
         reopen("open-durable", content);
-        content.changeValues();
+        content.changeValues(); // later puts write other values, so that a lost put shows
         int singles = count / 1000;
-        writes(
+        measureWrites(
                 "durable commits of one put",
                 singles,
                 content,
-                from -> content.put(CHANGE_ORDER, from, from + singles, 1));
+                from -> content.put(CHANGE_ORDER, from, from + singles, /* batch= */ 1));
         int puts = count / 100;
+        // The first position that the previous case, with its warm-up round, has not used.
         int afterSingles = (ROUNDS + 1) * singles;
-        writes(
+        measureWrites(
                 "durable commits of 1,000 puts",
                 puts,
                 content,
-                from -> put(content, afterSingles + from, puts, BATCH));
+                from -> putCommand(content, afterSingles + from, puts, BATCH));
 
         // No page can be reused while the reader is open, so the free list is long afterwards.
         reopen("open", content);
         int afterDeletes = (ROUNDS + 1) * deletes;
-        all("begin-reader");
-        all(put(content, afterDeletes, 3 * count / 100, BATCH));
-        all("end-reader");
-        all("settle");
+        runOnAll("begin-reader");
+        runOnAll(putCommand(content, afterDeletes, 3 * count / 100, BATCH));
+        runOnAll("end-reader");
+        runOnAll("settle");
         int overwrites = count / 50;
-        writes(
+        measureWrites(
                 "overwrites after a long reader, 100 in a commit",
                 overwrites,
                 content,
-                from -> put(content, count / 2 + from, overwrites, 100));
+                from -> putCommand(content, count / 2 + from, overwrites, /* batch= */ 100));
         closeAndClear();
     }
 
-    private static String put(Content content, long from, int puts, int batch) {
+    private static String putCommand(Content content, long from, int puts, int batch) {
         return content.put(CHANGE_ORDER, from, from + puts, batch);
     }
 
@@ -196,12 +205,17 @@ final class ComparisonCases {
      * Measures a case of writes, in which each round changes the next {@code records} records.
      * {@code command} returns a round's command, given the position of its first record.
      */
-    private void writes(String name, int records, Content content, IntFunction<String> command)
+    private void measureWrites(
+            String name, int records, Content content, IntFunction<String> command)
             throws IOException {
         measure(name, (store, round) -> write(store, command.apply(round * records), records));
         check(content);
     }
 
+    /**
+     * Runs a command that writes, and returns records per second. "settle" then finishes the
+     * store's background writing, and is not timed.
+     */
     private static double write(StoreProcess store, String command, int records)
             throws IOException {
         long nanos = store.run(command).nanos();
@@ -209,11 +223,11 @@ final class ComparisonCases {
         return records * 1e9 / nanos;
     }
 
-    private void load(int records, int valueBytes, String values) throws IOException {
+    private void measureLoad(int records, int valueBytes, String nameSuffix) throws IOException {
         Content content = new Content(records, valueBytes);
         String command = content.put(LOAD_ORDER, 0, records, BATCH);
         measure(
-                String.format(Locale.ROOT, "random load of %,d values%s", records, values),
+                String.format(Locale.ROOT, "random load of %,d values%s", records, nameSuffix),
                 (store, _) -> {
                     store.run("open");
                     double rate = write(store, command, records);
@@ -228,14 +242,14 @@ final class ComparisonCases {
      * Measures the size of the files after a load in key order. A size is the same each time, so
      * this needs no rounds.
      */
-    private void sequentialSize() throws IOException {
+    private void measureSequentialSize() throws IOException {
         String name = "file after a sequential load";
         progress(name);
         Content content = new Content(count, SMALL_VALUE_BYTES);
-        all("open");
-        all(content.put(Records.ASCENDING, 0, count, BATCH));
+        runOnAll("open");
+        runOnAll(content.put(Records.ASCENDING, 0, count, BATCH));
         check(content);
-        all("close");
+        runOnAll("close");
         Map<String, Double> sizes = new HashMap<>();
         for (StoreProcess store : stores) {
             sizes.put(store.name(), (double) store.fileBytes());
@@ -266,9 +280,9 @@ final class ComparisonCases {
      * also brings all records into each store's memory.
      */
     private void reopen(String command, Content content) throws IOException {
-        all("settle");
-        all("close");
-        all(command);
+        runOnAll("settle");
+        runOnAll("close");
+        runOnAll(command);
         check(content);
     }
 
@@ -286,7 +300,7 @@ final class ComparisonCases {
         }
     }
 
-    private void all(String command) throws IOException {
+    private void runOnAll(String command) throws IOException {
         for (StoreProcess store : stores) {
             store.run(command);
         }

@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 
-/** The medians of {@link StoreComparison}, as Markdown for the manual. */
+/** Collects the results of {@link StoreComparison}, and formats them as Markdown for the manual. */
 final class ComparisonTable {
     /** The figures of one case by store: records per second, or bytes. */
     private record Row(String name, boolean isSize, Map<String, Double> figures) {
@@ -15,7 +15,7 @@ final class ComparisonTable {
             return Objects.requireNonNull(figures.get(store));
         }
 
-        /** Above 1 if Plinth is better. */
+        /** Compares Plinth with a store. The ratio is above 1 if Plinth is faster or smaller. */
         double ratioTo(String store) {
             double ratio = of(Stores.PLINTH) / of(store);
             return isSize ? 1 / ratio : ratio;
@@ -30,11 +30,11 @@ final class ComparisonTable {
     }
 
     void addRates(String name, Map<String, Double> recordsPerSecond) {
-        rows.add(new Row(name, false, recordsPerSecond));
+        rows.add(new Row(name, /* isSize= */ false, recordsPerSecond));
     }
 
     void addSizes(String name, Map<String, Double> bytes) {
-        rows.add(new Row(name + ", MB", true, bytes));
+        rows.add(new Row(name + ", MB", /* isSize= */ true, bytes));
     }
 
     String markdown() {
@@ -58,6 +58,7 @@ final class ComparisonTable {
         return text.toString();
     }
 
+    /** Lists the cases in which another store is better than Plinth; empty if there are none. */
     private String losses(List<String> stores) {
         StringBuilder list = new StringBuilder();
         for (Row row : rows) {

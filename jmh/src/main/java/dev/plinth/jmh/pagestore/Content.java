@@ -4,6 +4,10 @@ package dev.plinth.jmh.pagestore;
  * Keeps track of which records the stores of {@link StoreComparison} must contain. It builds the
  * commands of {@link StoreProcess} that take records, and computes the checksums that reads must
  * return.
+ *
+ * <p>{@code from} and {@code to} are positions in a sequence of all records, and {@code order}
+ * selects the shuffle that makes this sequence ({@link Records}). {@code batch} is the number of
+ * records per transaction.
  */
 final class Content {
     private final int valueBytes;
@@ -36,7 +40,7 @@ final class Content {
 
     /** Notes these deletes, and returns their command. */
     String delete(int order, long from, long to, long batch) {
-        set(order, from, to, 0);
+        set(order, from, to, /* newVersion= */ 0);
         return command("delete", order, from, to, batch);
     }
 
@@ -71,6 +75,10 @@ final class Content {
         return checksum;
     }
 
+    /**
+     * What a record's value adds to a checksum: the number at its start, which encodes the record
+     * and its version, plus its length.
+     */
     private long digest(int number) {
         return Records.stamp(number, versions[number]) + valueBytes;
     }

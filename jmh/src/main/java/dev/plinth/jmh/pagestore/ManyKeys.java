@@ -24,11 +24,13 @@ import java.util.Objects;
  */
 public final class ManyKeys {
     private static final byte[] BUCKET = "bench".getBytes(StandardCharsets.US_ASCII);
+
+    /** etcd's options, but without reading the whole file into memory when it is mapped. */
     private static final Options OPTIONS = Options.etcd().withPopulate(false);
 
     private ManyKeys() {}
 
-    /** See the class comment. */
+    /** Takes "make" or "open", the file, and for "make" optionally the number of keys. */
     public static void main(String[] arguments) {
         Path path = Path.of(arguments[1]);
         if (arguments[0].equals("make")) {
@@ -48,7 +50,8 @@ public final class ManyKeys {
                 database.update(transaction -> {
                     Bucket bucket = transaction.createBucketIfMissing(BUCKET);
                     bucket.setFillPercent(0.9);
-                    // Tells the second run the number of keys.
+                    // Store the number of keys in the bucket's sequence counter, for the second
+                    // run.
                     bucket.setSequence(keys);
                     for (int i = 0; i < 100_000 && next[0] < keys; i++) {
                         SampleData.key(next[0]++, key);
@@ -84,6 +87,7 @@ public final class ManyKeys {
         ByteView view = new ByteView();
         int gets = 100_000;
         for (int i = 0; i < gets; i++) {
+            // Write a pseudo-random existing key into the array.
             SampleData.key(Long.remainderUnsigned(SampleData.mix(i), bucket.sequence()), key);
             if (!bucket.get(key, view)) {
                 throw new IllegalStateException("a key is missing");

@@ -8,8 +8,8 @@ import org.h2.mvstore.MVStore;
 import org.h2.mvstore.type.ByteArrayDataType;
 
 /**
- * Runs the operations of {@link StoreComparison} on H2's MVStore. A read transaction is a version
- * that the store must keep.
+ * Runs the operations of {@link StoreComparison} on H2's MVStore. MVStore has no read transactions,
+ * so a reader registers its use of the current version, which the store must then keep.
  */
 final class MvStore implements Store {
     static final String DESCRIPTION =
@@ -31,7 +31,7 @@ final class MvStore implements Store {
                         .autoCommitBufferSize(0)
                         .cacheSize(CACHE_MEGABYTES)
                         .open();
-        store.setRetentionTime(0);
+        store.setRetentionTime(0); // reuse free space at once
         this.map =
                 store.openMap(
                         "bench",
@@ -73,7 +73,7 @@ final class MvStore implements Store {
         }
     }
 
-    /** A single get is atomic by itself. */
+    /** Uses no transaction, because a single get is atomic by itself. */
     @Override
     public long getEach(Records records, long from, long to) {
         long sum = 0;
@@ -84,7 +84,7 @@ final class MvStore implements Store {
         return sum;
     }
 
-    /** Its values stay valid, so a caller needs no copy. */
+    /** Copies nothing, because the values that MVStore returns stay valid. */
     @Override
     public long copyEach(Records records, long from, long to) {
         return getEach(records, from, to);
@@ -93,7 +93,7 @@ final class MvStore implements Store {
     @Override
     public long scan() {
         long checksum = 0;
-        Cursor<byte[], byte[]> cursor = map.cursor(null);
+        Cursor<byte[], byte[]> cursor = map.cursor(null); // from the first key
         while (cursor.hasNext()) {
             long number = Records.numberOf(cursor.next());
             byte[] value = cursor.getValue();

@@ -51,6 +51,7 @@ final class PlinthStore implements Store {
         });
     }
 
+    /** Gets all records in one transaction, and returns the sum of their digests. */
     @Override
     public long getTogether(Records records, long from, long to) {
         ByteView value = new ByteView();
@@ -119,10 +120,15 @@ final class PlinthStore implements Store {
         return digest(value);
     }
 
+    /**
+     * What a value adds to a checksum, as in {@link Records#digest}: its first eight bytes plus its
+     * length.
+     */
     private static long digest(ByteView value) {
         return value.getLongBigEndian(0) + value.length();
     }
 
+    /** Begins a read transaction, and returns the action that ends it. */
     @Override
     public Runnable beginReader() {
         return database.beginRead()::close;

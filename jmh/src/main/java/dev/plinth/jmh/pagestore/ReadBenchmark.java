@@ -22,9 +22,9 @@ import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * Measures reads from 200,000 keys with 256-byte values. With {@code -prof gc}, a get into a view,
- * a seek and a scan step must allocate 0 bytes. {@code -Dplinth.bench.dir=DIR} sets the folder for
- * the data.
+ * Measures the page store's reads from 200,000 keys with 256-byte values. With {@code -prof gc}, a
+ * get into a {@link ByteView}, a seek and a scan step must allocate 0 bytes. {@code
+ * -Dplinth.bench.dir=DIR} sets the folder for the data.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
@@ -43,13 +43,18 @@ public class ReadBenchmark {
     private Cursor cursor;
     private final ByteView view = new ByteView();
     private final byte[] key = new byte[SampleData.KEY_BYTES];
+
+    /**
+     * Counts the operations. Each derives a pseudo-random key from it, and writes that into {@link
+     * #key}.
+     */
     private long number;
 
     @Setup
     public void fill() throws IOException {
         home = BenchFolder.create("read");
         store = new SampleDatabase(home);
-        store.durable(false);
+        store.reopen(/* durable= */ false);
         store.fill(new byte[SampleData.VALUE_BYTES]);
         transaction = store.database().beginRead();
         bucket = Objects.requireNonNull(transaction.root().bucket(SampleDatabase.BUCKET));
@@ -65,21 +70,21 @@ public class ReadBenchmark {
 
     @Benchmark
     public int get() {
-        SampleData.key(SampleData.randomKey(number++), key);
+        SampleData.key(SampleData.randomKeyNumber(number++), key);
         return bucket.get(key, view) ? view.length() : -1;
     }
 
     @Benchmark
     public int seek() {
-        SampleData.key(SampleData.randomKey(number++), key);
+        SampleData.key(SampleData.randomKeyNumber(number++), key);
         return cursor.seek(key) ? 1 : 0;
     }
 
     @Benchmark
     @OperationsPerInvocation(SCANNED)
     public long scan() {
-        // From the first half of the keys, so that there are enough to scan.
-        SampleData.key(SampleData.randomKey(number++) / 2, key);
+        // Start in the first half of the keys, so that there are enough to scan.
+        SampleData.key(SampleData.randomKeyNumber(number++) / 2, key);
         long sum = 0;
         boolean more = cursor.seek(key);
         for (int i = 0; i < SCANNED && more; i++) {
@@ -90,10 +95,13 @@ public class ReadBenchmark {
         return sum;
     }
 
-    /** Uses one transaction per get, with a slice of the value that checks its bounds. */
+    /**
+     * Uses one transaction per get, and gets the value as a memory segment of its own, which checks
+     * its bounds.
+     */
     @Benchmark
     public long transactionWithSlice() {
-        SampleData.key(SampleData.randomKey(number++), key);
+        SampleData.key(SampleData.randomKeyNumber(number++), key);
         return store.database()
                 .view(reader ->
                         Objects.requireNonNull(

@@ -7,14 +7,18 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * The keys and values of {@link StoreComparison}, in one order. The programs for LMDB and bbolt
- * compute the same ones. One thread.
+ * Generates the keys and values for {@link StoreComparison}. The programs for LMDB and bbolt
+ * compute the same ones. Only one thread may use an instance.
  *
- * <p>Records are numbered from 0. A key has 24 bytes: a common prefix, the number, and its
- * complement. A value begins with a stamp that shows the number and which write it comes from.
+ * <p>Records are numbered from 0. An <em>order</em> is a permutation that maps each
+ * <em>position</em> in a sequence to a record number. A key has 24 bytes: a common prefix, the
+ * number, and its complement. A value begins with a stamp that shows the number and which write it
+ * comes from.
  */
 final class Records {
-    /** The order in which position and number are equal. Any other one is a shuffle. */
+    /**
+     * The order in which position and number are equal. Any other value is the seed of a shuffle.
+     */
     static final int ASCENDING = 0;
 
     static final int KEY_BYTES = 24;
@@ -25,7 +29,10 @@ final class Records {
 
     private final long count;
     private final int order;
+
+    /** How many bits the highest record number has. */
     private final int bits;
+
     private final int version;
     private final byte[] key =
             Arrays.copyOf("records/".getBytes(StandardCharsets.US_ASCII), KEY_BYTES);
@@ -35,7 +42,7 @@ final class Records {
      * Creates the records for one order and version.
      *
      * @param count how many records there are; at least 2
-     * @param version goes into the stamps; from 1 to 127
+     * @param version tells writes of the same record apart, as part of the stamps; from 1 to 127
      */
     Records(long count, int order, int valueBytes, int version) {
         this.count = count;

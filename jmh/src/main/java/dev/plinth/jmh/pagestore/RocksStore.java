@@ -51,6 +51,7 @@ final class RocksStore implements Store {
         T run() throws RocksDBException;
     }
 
+    /** Adds the put or delete of the record at a position to a batch. */
     private interface Change {
         void add(WriteBatch batch, long position) throws RocksDBException;
     }
@@ -99,7 +100,7 @@ final class RocksStore implements Store {
         }
     }
 
-    /** A single get is atomic by itself. */
+    /** Uses no snapshot, because a single get is atomic by itself. */
     @Override
     public long getEach(Records records, long from, long to) {
         try (ReadOptions reading = new ReadOptions()) {
@@ -167,7 +168,10 @@ final class RocksStore implements Store {
         }
     }
 
-    /** Leaves the files in the form that is the smallest, and the fastest to read. */
+    /**
+     * Compacts the database before closing it, so that its files are as small and as fast to read
+     * as possible.
+     */
     @Override
     public void close() {
         try (cache;

@@ -4,7 +4,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
-/** Keys and sizes for the benchmarks of the page store alone. */
+/** Provides keys and sizes for the benchmarks that measure only Plinth's page store. */
 final class SampleData {
     static final int KEYS = 200_000;
     static final int VALUE_BYTES = 256;
@@ -23,13 +23,18 @@ final class SampleData {
         return z ^ z >>> 31;
     }
 
-    static long randomKey(long i) {
+    /**
+     * Returns element {@code i} of a fixed pseudo-random sequence of key numbers below {@link
+     * #KEYS}.
+     */
+    static long randomKeyNumber(long i) {
         return Long.remainderUnsigned(mix(i), KEYS);
     }
 
     /**
-     * Writes the key with this number into an array of {@link #KEY_BYTES}. It has the form of
-     * etcd's keys: a revision, an underscore, and eight more bytes, which stay as they are.
+     * Writes the key with this number into an array of {@link #KEY_BYTES}. It has the form of the
+     * keys in etcd's database: the number in place of a revision, an underscore, and eight more
+     * bytes, which this method does not write.
      */
     static void key(long number, byte[] key) {
         LONG.set(key, 0, number);

@@ -13,6 +13,7 @@ import java.util.function.LongSupplier;
 final class SampleDatabase implements AutoCloseable {
     static final byte[] BUCKET = "bench".getBytes(StandardCharsets.US_ASCII);
 
+    /** etcd's options, but without reading the whole file into memory when it is mapped. */
     private static final Options OPTIONS = Options.etcd().withPopulate(false);
 
     private final Path path;
@@ -31,12 +32,13 @@ final class SampleDatabase implements AutoCloseable {
     void fill(byte[] value) {
         long[] next = {0};
         while (next[0] < SampleData.KEYS) {
-            put(10_000, 0.9, () -> next[0]++, value);
+            put(/* count= */ 10_000, /* fill= */ 0.9, () -> next[0]++, value);
         }
     }
 
     /**
-     * Puts a value under the next {@code count} keys in one transaction.
+     * Puts a value under {@code count} keys in one transaction. {@code keys} supplies their
+     * numbers.
      *
      * @param fill how full pages become when they are split, from 0 to 1
      */
@@ -53,8 +55,8 @@ final class SampleDatabase implements AutoCloseable {
     }
 
     /** Opens the file again, and sets whether commits are durable from now on. */
-    void durable(boolean durable) {
-        // Otherwise the first durable commit would also wait for all earlier writes.
+    void reopen(boolean durable) {
+        // Sync now, or the first durable commit would also wait for all earlier writes.
         database.sync();
         database.close();
         Durability mode = durable ? Durability.EVERY_COMMIT : Durability.NEVER;

@@ -22,9 +22,8 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * Deletes four fifths of a file of 1 GiB and shrinks it while a writer commits and readers read.
- * Prints how the file shrinks and how long the writer's commits took, without the time of their own
- * syncs and of those of the shrinking steps that they waited for. The other work of these steps is
- * included.
+ * Prints how the file shrinks and how long the writer's commits took. A commit's time includes
+ * waiting for shrinking steps, but no syncs: neither its own nor those of the steps.
  *
  * <pre>
  *   ShrinkMeasurement DIRECTORY [MEBIBYTES] [PAGES-PER-STEP] [READERS] [SCANS-PER-SECOND]
@@ -40,20 +39,23 @@ public final class ShrinkMeasurement {
     /**
      * One in this many keys stays when the others are deleted. Keys stay in runs of 16 neighbours.
      */
-    private static final int KEPT_OF = 5;
+    private static final int KEEP_ONE_IN = 5;
 
-    /** Commits before the shrinking starts, for comparison. About as many as happen during it. */
+    /**
+     * How many commits are measured before the shrinking starts, for comparison. About as many
+     * happen during it.
+     */
     private static final int UNDISTURBED_COMMITS = 10_000;
 
     private final Database database;
     private final long keys;
     private final byte[] value = new byte[VALUE_BYTES];
     private final OnlineShrink shrink;
-    private final CountDownLatch warm = new CountDownLatch(UNDISTURBED_COMMITS);
+    private final CountDownLatch undisturbedCommitsLeft = new CountDownLatch(UNDISTURBED_COMMITS);
     private volatile boolean finished;
 
     /** For each commit, its time without syncs. */
-    private long[] excessNanos = new long[1 << 10];
+    private long[] nanosWithoutSyncs = new long[1 << 10];
 
     private int commits;
     private long reads;
@@ -66,7 +68,8 @@ public final class ShrinkMeasurement {
     }
 
     /**
-     * See the class comment. Exits with 1 if the file stays larger than 1.3 times its live data.
+     * Takes the arguments that the class comment lists. Exits with 1 if the file stays larger than
+     * 1.3 times its live data.
      */
     public static void main(String[] arguments) throws IOException, InterruptedException {
         Path path = Path.of(arguments[0]).resolve("shrink.db");
@@ -90,6 +93,7 @@ public final class ShrinkMeasurement {
         System.exit(ratio <= 1.3 ? 0 : 1);
     }
 
+    /** Writes all keys, and then deletes four fifths of them. */
     private void fill() {
         long[] next = {0};
         while (next[0] < keys) {
@@ -106,7 +110,7 @@ public final class ShrinkMeasurement {
             database.update(transaction -> {
                 Bucket bucket = Objects.requireNonNull(transaction.bucket(BUCKET));
                 for (int i = 0; i < 10_000 && next[0] < keys; i++, next[0]++) {
-                    if (next[0] / 16 % KEPT_OF != 0) {
+                    if (next[0] / 16 % KEEP_ONE_IN != 0) {
                         bucket.delete(key(next[0]));
                     }
                 }
@@ -121,6 +125,9 @@ public final class ShrinkMeasurement {
         return key;
     }
 
+    /**
+     * Shrinks the file under load. Returns the file's final size divided by that of its live data.
+     */
     private double run(int pagesPerStep, int readerCount, int scansPerSecond)
             throws InterruptedException {
         long live = liveBytes();
@@ -130,7 +137,7 @@ public final class ShrinkMeasurement {
         for (int i = 0; i < readerCount; i++) {
             readers[i] = Thread.ofPlatform().name("reader-" + i).start(() -> read(scansPerSecond));
         }
-        warm.await();
+        undisturbedCommitsLeft.await();
         long start = System.nanoTime();
         long steps = 0;
         long longest = 0;
@@ -167,7 +174,7 @@ public final class ShrinkMeasurement {
     }
 
     private void report(String when, int from, int to) {
-        long[] sorted = Arrays.copyOfRange(excessNanos, from, to);
+        long[] sorted = Arrays.copyOfRange(nanosWithoutSyncs, from, to);
         Arrays.sort(sorted);
         int count = sorted.length;
         System.out.printf(
@@ -187,30 +194,31 @@ public final class ShrinkMeasurement {
         while (!finished) {
             byte[] key = key(Long.remainderUnsigned(SampleData.mix(number++), keys));
             long start = System.nanoTime();
-            // The commit's own syncs, and those of the shrinking steps between its start and end.
+            // This will be the time of the commit's own syncs, plus the growth of the shrink's
+            // total sync time meanwhile. So it starts with that total negated.
             long syncNanos = -shrink.syncNanos();
             try (WriteTransaction transaction = database.beginWrite()) {
                 Objects.requireNonNull(transaction.root().bucket(BUCKET)).put(key, value);
                 transaction.commit();
                 syncNanos += transaction.stats().syncNanos();
             }
-            if (commits == excessNanos.length) {
-                excessNanos = Arrays.copyOf(excessNanos, commits * 2);
+            if (commits == nanosWithoutSyncs.length) {
+                nanosWithoutSyncs = Arrays.copyOf(nanosWithoutSyncs, commits * 2);
             }
             syncNanos += shrink.syncNanos();
-            excessNanos[commits++] = System.nanoTime() - start - syncNanos;
-            warm.countDown();
+            nanosWithoutSyncs[commits++] = System.nanoTime() - start - syncNanos;
+            undisturbedCommitsLeft.countDown();
         }
     }
 
     private void read(int scansPerSecond) {
         ByteView view = new ByteView();
         long count = 0;
-        long between = scansPerSecond == 0 ? 0 : 1_000_000_000L / scansPerSecond;
+        long intervalNanos = scansPerSecond == 0 ? 0 : 1_000_000_000L / scansPerSecond;
         long next = System.nanoTime();
         while (!finished) {
-            next += between;
-            LockSupport.parkNanos(between == 0 ? 0 : next - System.nanoTime());
+            next += intervalNanos;
+            LockSupport.parkNanos(intervalNanos == 0 ? 0 : next - System.nanoTime());
             try (ReadTransaction transaction = database.beginRead()) {
                 Cursor cursor = Objects.requireNonNull(transaction.root().bucket(BUCKET)).cursor();
                 boolean more =

@@ -1,10 +1,10 @@
 package dev.plinth.jmh.pagestore;
 
 /**
- * The operations that are measured on each key-value store that runs in a JVM. They take the
- * records from one position up to, and without, another one. Gets return the sum of the values'
- * {@linkplain Records#digest digests}, and fail if a key is missing. Two threads may call {@link
- * #getTogether} at once.
+ * The operations that the store comparison measures on each key-value store that runs in a JVM.
+ * They work on the records at positions {@code [from, to)} of a {@link Records} sequence. Gets
+ * return the sum of the values' {@linkplain Records#digest digests}, and fail if a key is missing.
+ * Two threads may call {@link #getTogether} at once.
  */
 interface Store extends AutoCloseable {
     /** Puts records in one transaction. */
@@ -27,7 +27,7 @@ interface Store extends AutoCloseable {
      */
     long scan();
 
-    /** Begins a read transaction. The result ends it. */
+    /** Begins a read transaction, and returns the action that ends it. */
     Runnable beginReader();
 
     /** Finishes all writing, so that the next measurement has the machine to itself. */

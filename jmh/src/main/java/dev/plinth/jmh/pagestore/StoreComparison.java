@@ -8,8 +8,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Compares the page store with other embedded stores, and prints the manual's table. {@code
- * jmh/run} starts this, and {@code --help} describes it.
+ * Compares the page store with other embedded stores, and prints the table of results for the
+ * manual. {@code jmh/run} starts this, and {@code --help} describes it.
  */
 public final class StoreComparison {
     private static final String HELP =

@@ -9,10 +9,11 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * One store of {@link StoreComparison}, which runs in a process of its own, so that it shares no
- * heap and no compiled code with another. The process prints a line that describes the store. Then
- * it reads one command per line, and answers each with the nanoseconds that it took and a checksum,
- * or 0. It ends with its input.
+ * Starts and controls one store of {@link StoreComparison}. Each runs in a process of its own, so
+ * that it shares no heap and no compiled code with another. The process prints a line that
+ * describes the store. Then it reads one command per line, and answers each with two numbers: the
+ * nanoseconds that it took, and a checksum of what it has read, or else 0. It exits when its input
+ * ends.
  *
  * <pre>
  * open, open-durable        opens the store in the folder "data". Only the second one syncs commits
@@ -23,7 +24,8 @@ import java.util.stream.Stream;
  * </pre>
  *
  * <p>The other commands take {@code COUNT ORDER VALUE_BYTES VERSION FROM TO BATCH}. The first four
- * choose the {@link Records}, and the next two their positions.
+ * are the arguments for {@link Records}, which generates keys and values. FROM and TO select a
+ * range of these records.
  *
  * <pre>
  * put, delete               in transactions of BATCH records
@@ -44,7 +46,7 @@ final class StoreProcess implements AutoCloseable {
     /**
      * Starts the process.
      *
-     * @param directory exists, and is only for this store
+     * @param directory the process's working directory. It must exist, and be only for this store
      */
     StoreProcess(String name, Path directory, List<String> command) throws IOException {
         this.name = name;
@@ -95,6 +97,10 @@ final class StoreProcess implements AutoCloseable {
         return answer.nanos;
     }
 
+    /**
+     * Reads the next line of the process. {@code step} says what it was doing, for the error
+     * message.
+     */
     private String readLine(String step) throws IOException {
         String line = answers.readLine();
         if (line == null) {
@@ -103,14 +109,14 @@ final class StoreProcess implements AutoCloseable {
         return line;
     }
 
-    /** The size of the store's files. It must be closed. */
+    /** The size of the store's files. Send the command "close" first. */
     long fileBytes() throws IOException {
         try (Stream<Path> files = Files.list(data)) {
             return files.mapToLong(file -> file.toFile().length()).sum();
         }
     }
 
-    /** Deletes the store's files. It must be closed. */
+    /** Deletes the store's files. Send the command "close" first. */
     void clear() throws IOException {
         BenchFolder.delete(data);
         Files.createDirectory(data);

@@ -12,11 +12,14 @@ import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs one {@link Store} for {@link StoreComparison}, in a JVM of its own. {@link StoreProcess}
- * describes the commands.
+ * Runs one {@link Store} for {@link StoreComparison}, in a JVM of its own. It reads one command per
+ * line from standard input, and answers each with the nanoseconds that it took and a checksum of
+ * what it has read. {@link StoreProcess} describes the commands.
  */
 final class StoreWorker {
+    /** Opens the store in a folder. The flag says whether commits are durable. */
     private final BiFunction<Path, Boolean, Store> opener;
+
     private @Nullable Store store;
     private Runnable endReader = () -> {};
 
@@ -24,7 +27,7 @@ final class StoreWorker {
         this.opener = opener;
     }
 
-    /** Takes the name of the store. */
+    /** Serves the store that the only argument names. */
     public static void main(String[] arguments) throws IOException {
         switch (arguments[0]) {
             case Stores.PLINTH -> new StoreWorker(PlinthStore::new).serve(PlinthStore.DESCRIPTION);
@@ -67,6 +70,10 @@ final class StoreWorker {
         return 0;
     }
 
+    /**
+     * Runs a command whose numbers are COUNT ORDER VALUE_BYTES VERSION FROM TO BATCH. The first
+     * four select the records. Returns the checksum, or 0 for a write.
+     */
     private long run(String command, long[] numbers) {
         Store open = store();
         Records records = records(numbers);
@@ -88,6 +95,7 @@ final class StoreWorker {
             case "get-each" -> open.getEach(records, from, to);
             case "copy-each" -> open.copyEach(records, from, to);
             case "get-twice" -> {
+                // Two threads get half of the records each. Each needs its own Records.
                 long middle = (from + to) / 2;
                 CompletableFuture<Long> other =
                         CompletableFuture.supplyAsync(

@@ -22,7 +22,10 @@ final class Stores {
     static final String MVSTORE = "MVStore";
     static final String ROCKSDB = "RocksDB";
 
-    /** Without syncs, Plinth writes through a mapping. LMDB does that only if it is told to. */
+    /**
+     * LMDB with the option to write through a memory mapping. It is measured too, because Plinth
+     * writes in that way when it does not sync.
+     */
     static final String LMDB_WRITEMAP = "LMDB-writemap";
 
     static final List<String> ALL = List.of(PLINTH, LMDB, LMDB_WRITEMAP, BBOLT, MVSTORE, ROCKSDB);
@@ -51,10 +54,15 @@ final class Stores {
                             "LMDB needs a C compiler and its library: apt-get install gcc liblmdb-dev");
             case BBOLT ->
                     build(
-                            List.of(go(), "build", "-o", program, source("go/bboltbench/main.go")),
+                            List.of(
+                                    goExecutable(),
+                                    "build",
+                                    "-o",
+                                    program,
+                                    source("go/bboltbench/main.go")),
                             "bbolt needs Go and its sources: .ci/get-peers.sh .peers --bbolt");
             default -> {
-                return new StoreProcess(name, directory, java(name));
+                return new StoreProcess(name, directory, javaCommand(name));
             }
         }
         return new StoreProcess(
@@ -78,19 +86,22 @@ final class Stores {
         }
     }
 
-    /** Prefers the Go of .ci/get-peers.sh, which knows where bbolt's sources are. */
-    private static String go() {
-        String peers = System.getenv().getOrDefault("PLINTH_PEERS", top() + "/.peers");
+    /**
+     * Returns the go command that .ci/get-peers.sh has installed, which knows where bbolt's sources
+     * are, or else the one on the PATH.
+     */
+    private static String goExecutable() {
+        String peers = System.getenv().getOrDefault("PLINTH_PEERS", repositoryRoot() + "/.peers");
         Path go = Path.of(peers, "bin", "go");
         return Files.isExecutable(go) ? go.toString() : "go";
     }
 
     private static String source(String file) {
-        return top().resolve("jmh/src/main").resolve(file).toString();
+        return repositoryRoot().resolve("jmh/src/main").resolve(file).toString();
     }
 
-    /** The checkout whose jmh/target has this class. */
-    private static Path top() {
+    /** The root of the repository, found from the location of this class in jmh/target. */
+    private static Path repositoryRoot() {
         try {
             return Path.of(Stores.class.getProtectionDomain().getCodeSource().getLocation().toURI())
                     .resolve("../../..")
@@ -100,7 +111,7 @@ final class Stores {
         }
     }
 
-    private static List<String> java(String name) {
+    private static List<String> javaCommand(String name) {
         String classPath =
                 Arrays.stream(System.getProperty("java.class.path").split(File.pathSeparator))
                         .map(entry -> Path.of(entry).toAbsolutePath().toString())
@@ -109,7 +120,7 @@ final class Stores {
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         // The first use of a heap's pages is slow, and would fall into the measurements.
         command.addAll(List.of("-Xms1g", "-Xmx3g", "-XX:+AlwaysPreTouch"));
-        // The JVM's warnings must not be taken for answers.
+        // Send the JVM's warnings to standard error, because standard output carries the answers.
         command.addAll(List.of("-Xlog:disable", "-Xlog:all=warning:stderr"));
         command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "-Djava.io.tmpdir=."));
         command.addAll(List.of("-cp", classPath, StoreWorker.class.getName(), name));

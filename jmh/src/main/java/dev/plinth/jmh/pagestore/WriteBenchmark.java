@@ -19,9 +19,10 @@ import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * Measures one transaction of puts into 200,000 keys with values of 256 bytes, and opening that
- * file. With durability NEVER, the time is only the engine's; with EVERY_COMMIT, it includes the
- * device. A batch of 1 means one commit per put. {@code -Dplinth.bench.dir=DIR} selects the disk.
+ * Measures one transaction of puts in a page store that has 200,000 keys with values of 256 bytes.
+ * Also measures opening that file. With durability NEVER, the time is only the engine's; with
+ * EVERY_COMMIT, it includes the device. A batch of 1 means one commit per put. {@code
+ * -Dplinth.bench.dir=DIR} selects the disk.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
@@ -40,17 +41,17 @@ public class WriteBenchmark {
     private Path home;
     private SampleDatabase store;
     private final byte[] value = new byte[SampleData.VALUE_BYTES];
-    private long random;
-    private long next;
+    private long randomPutCount;
+    private long nextNewKey;
 
     @Setup(Level.Iteration)
     public void fill() throws IOException {
         home = BenchFolder.create("write");
         store = new SampleDatabase(home);
-        store.durable(false);
+        store.reopen(/* durable= */ false);
         store.fill(value);
-        store.durable(durability == Durability.EVERY_COMMIT);
-        next = SampleData.KEYS;
+        store.reopen(durability == Durability.EVERY_COMMIT);
+        nextNewKey = SampleData.KEYS;
     }
 
     @TearDown(Level.Iteration)
@@ -61,20 +62,22 @@ public class WriteBenchmark {
 
     @Benchmark
     public void randomPuts() {
-        store.put(batch, 0.5, () -> SampleData.randomKey(random++), value);
+        store.put(
+                batch, /* fill= */ 0.5, () -> SampleData.randomKeyNumber(randomPutCount++), value);
     }
 
     @Benchmark
     public void sequentialPuts() {
-        store.put(batch, 0.9, () -> next++, value);
+        store.put(batch, /* fill= */ 0.9, () -> nextNewKey++, value);
     }
 
     /**
-     * Opens the file for writing. This walks the tree, because the file has no list of free pages.
+     * Syncs and closes the file, and opens it again for writing. Opening walks the tree, because
+     * the file has no list of free pages.
      */
     @Benchmark
     public long open() {
-        store.durable(durability == Durability.EVERY_COMMIT);
+        store.reopen(durability == Durability.EVERY_COMMIT);
         return store.database().stats().sizeBytes();
     }
 }

@@ -21,8 +21,8 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /**
- * A leader and its followers on one thread. Asynchronous storage writes finish at once and messages
- * arrive at once, so only the cost of consensus itself is measured.
+ * Runs a raft leader and its followers on one thread, for benchmarks. Asynchronous storage writes
+ * finish at once and messages arrive at once, so only the cost of consensus itself is measured.
  */
 final class MemoryCluster {
     /** How many applied entries stay in the log when it is compacted. */
@@ -67,6 +67,7 @@ final class MemoryCluster {
         }
     }
 
+    /** Member 1, which the constructor makes the leader. */
     RawNode leader() {
         return nodes.get(0);
     }
@@ -75,6 +76,7 @@ final class MemoryCluster {
         return nodes.get(id - 1);
     }
 
+    /** Number of entries applied so far, summed over all members. */
     long applied() {
         return applied;
     }
@@ -97,7 +99,7 @@ final class MemoryCluster {
             for (int i = 0; i < nodes.size(); i++) {
                 RawNode node = nodes.get(i);
                 while (node.hasReady()) {
-                    work(node, storages.get(i), node.ready());
+                    handleReady(node, storages.get(i), node.ready());
                     busy = true;
                 }
             }
@@ -109,7 +111,11 @@ final class MemoryCluster {
         }
     }
 
-    private void work(RawNode node, MemoryStorage storage, Ready ready) {
+    /**
+     * Carries out a node's output. Storing and applying entries arrive as messages to two local
+     * addresses, as in etcd's asynchronous storage writes.
+     */
+    private void handleReady(RawNode node, MemoryStorage storage, Ready ready) {
         List<Message> messages = ready.messages();
         for (int i = 0; i < messages.size(); i++) {
             Message m = messages.get(i);

@@ -23,7 +23,8 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * Measures the cost of single messages: stepping them, collecting the result, and encoding them.
+ * Measures the cost of single raft messages: passing one to a node (<em>stepping</em> it),
+ * collecting the node's output (its Ready), and encoding and decoding.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
@@ -39,7 +40,7 @@ public class MessageBenchmark {
     private byte[] encoded;
     private byte[] target;
 
-    /** Starts a cluster of three and captures its messages. */
+    /** Starts a cluster of three, and builds the messages for the benchmarks. */
     @Setup
     public void start() {
         cluster = new MemoryCluster(3);
@@ -78,7 +79,7 @@ public class MessageBenchmark {
         return cluster.leader().hasReady();
     }
 
-    /** The check for a Ready when there is nothing to do. */
+    /** A leader is asked for a Ready when it has nothing to do. */
     @Benchmark
     public boolean nothingReady() {
         return cluster.leader().hasReady();
@@ -90,7 +91,9 @@ public class MessageBenchmark {
         return append.writeTo(target, 0, WireForm.V3_7);
     }
 
-    /** Decodes the same append. The entries share the buffer. */
+    /**
+     * Decodes the append with 16 entries. They refer to the buffer instead of copying their data.
+     */
     @Benchmark
     public Message decodeAppend() throws RaftDecodeException {
         return Message.decode(encoded, 0, encoded.length);

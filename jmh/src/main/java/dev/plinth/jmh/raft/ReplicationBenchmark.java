@@ -18,12 +18,14 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * Measures entries of 256 bytes from the proposal until all members have applied them, with a
- * leader and two followers on one core. The time is the total of all three, including compaction.
- * {@link #entriesAlone} only creates the entries, so whatever {@link #replicate} allocates on top
- * is the cost of consensus ({@code -prof gc}): one object of 56 bytes per entry (the proposal at
- * its place in the log), its slots in seven arrays of references, and about 4 KiB of messages and
- * lists per batch.
+ * Measures raft entries of 256 bytes from the proposal until all members have applied them, with a
+ * leader and two followers on one core. The time is the total of all three, including the
+ * compaction of their logs.
+ *
+ * <p>{@code -prof gc} shows the allocations. {@link #entriesAlone} only creates the entries, so
+ * whatever {@link #replicate} allocates beyond that is the cost of consensus. For each entry, that
+ * is one object of 56 bytes (the proposal with its term and index) and its slots in seven arrays of
+ * references. Each batch adds about 4 KiB of messages and lists.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.Throughput)
@@ -53,7 +55,7 @@ public class ReplicationBenchmark {
         return batch(BATCH);
     }
 
-    /** Batches of the size that a busy server makes of waiting proposals. */
+    /** Replicates batches of the size in which a busy server proposes its waiting entries. */
     @Benchmark
     @OperationsPerInvocation(BATCH)
     public long replicate() {
@@ -61,7 +63,7 @@ public class ReplicationBenchmark {
         return cluster.applied();
     }
 
-    /** Larger batches, to show the cost per batch. */
+    /** Replicates larger batches, to show the cost per batch. */
     @Benchmark
     @OperationsPerInvocation(LARGE_BATCH)
     public long replicateLargeBatches() {
@@ -69,7 +71,7 @@ public class ReplicationBenchmark {
         return cluster.applied();
     }
 
-    /** One proposal at a time, to show the cost without batching. */
+    /** Replicates one proposal at a time, to show the cost without batching. */
     @Benchmark
     public long replicateOneByOne() {
         cluster.replicate(List.of(Entry.proposal(new byte[ENTRY_SIZE])));

@@ -33,8 +33,9 @@ import org.openjdk.jmh.annotations.Warmup;
 
 /**
  * Measures how much time a member adds to each put, on average, while {@code plinth ctl top} counts
- * its calls. The clock is simulated, so the recorder samples as it would at {@link
- * #callsPerSecond}, and begins a new interval every two seconds.
+ * its calls. A {@link TrafficRecorder} does the counting, and looks only at a sample of the calls
+ * under a high load. The clock is simulated, so it samples as it would at {@link #callsPerSecond}.
+ * A new recorder takes over every two seconds.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
@@ -50,8 +51,10 @@ public class TopBenchmark {
     public int callsPerSecond;
 
     private final CallObservers observers =
-            new CallObservers(_ -> "", new Log(SinkLoggerFinder.processSink(), ""));
-    private final Origin origin = new Origin("10.0.0.1", 1, "client");
+            new CallObservers(
+                    /* users= */ _ -> "", new Log(SinkLoggerFinder.processSink(), /* name= */ ""));
+    private final Origin origin =
+            new Origin("10.0.0.1", /* port= */ 1, /* certificate= */ "client");
     private final Call call = new Put();
     private final PutRequest[] puts = new PutRequest[KEYS];
     private @Nullable TrafficRecorder recorder;
@@ -74,7 +77,7 @@ public class TopBenchmark {
                                 .build());
     }
 
-    /** Reports a put as the services do. */
+    /** Reports a finished put to the observers, as the member's gRPC services do. */
     @Benchmark
     public void put() {
         if (callsLeft == 0) {
@@ -82,20 +85,24 @@ public class TopBenchmark {
         }
         callsLeft--;
         now += 1_000_000_000L / callsPerSecond;
-        EndedCall.Result result = new EndedCall.Result(Status.OK, now, 30, null);
-        observers.ended(new EndedCall(call, origin, "", puts[callsLeft % KEYS], now, result));
+        EndedCall.Result result =
+                new EndedCall.Result(
+                        Status.OK, /* revision= */ now, /* bytes= */ 30, /* response= */ null);
+        observers.ended(
+                new EndedCall(
+                        call, origin, /* identified= */ "", puts[callsLeft % KEYS], now, result));
     }
 
     private void nextInterval() {
         if (recorder != null) {
             observers.remove(recorder);
-            var _ = recorder.finish("", 100);
+            var _ = recorder.finish(/* member= */ "", /* limit= */ 100);
         }
         recorder =
                 new TrafficRecorder(
                         observers,
-                        new PrefixLevels(new byte[0], 2),
-                        "",
+                        new PrefixLevels(/* prefix= */ new byte[0], /* depth= */ 2),
+                        /* ignoredMethod= */ "",
                         new Clock() {
                             @Override
                             public long monotonicNanos() {

@@ -25,8 +25,8 @@ import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
 /**
- * Measures durable appends, one at a time and in batches of 64. {@code -Dplinth.bench.dir=DIR}
- * selects the disk. With {@code -prof gc}, an append must allocate 0 bytes.
+ * Measures durable appends to the write-ahead log, one at a time and in batches of 64. {@code
+ * -Dplinth.bench.dir=DIR} selects the disk. With {@code -prof gc}, an append must allocate 0 bytes.
  */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
@@ -51,7 +51,8 @@ public class AppendBenchmark {
         String parent =
                 System.getProperty("plinth.bench.dir", System.getProperty("java.io.tmpdir"));
         directory = Files.createTempDirectory(Path.of(parent), "append");
-        // The metadata and the state are protobuf messages with small numbers, like in a member.
+        // The two byte arrays below are encoded protobuf messages with a 1 in each field: the log's
+        // metadata (member and cluster ID), and raft's hard state (term, vote, commit).
         log =
                 WriteAheadLog.create(
                         new LinuxDisk(),
@@ -78,11 +79,11 @@ public class AppendBenchmark {
     private void keepDiskSmall() throws IOException {
         if (index % 65_536 == 0) {
             log.releaseTo(index);
-            log.purge(2);
+            log.purge(/* segmentsMax= */ 2);
         }
     }
 
-    /** The latency of a write when there is only one client. */
+    /** Measures the latency of a write when there is only one client. */
     @Benchmark
     public void appendAndCommit() throws IOException {
         append();
@@ -91,7 +92,7 @@ public class AppendBenchmark {
         keepDiskSmall();
     }
 
-    /** The time per entry when 64 entries share each commit. */
+    /** Measures the time per entry when 64 entries share each commit. */
     @Benchmark
     @OperationsPerInvocation(BATCH)
     public void appendInBatches() throws IOException {

@@ -17,19 +17,20 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Compares the log with the fastest possible writes on this disk and with etcd's way of writing.
- * Each round makes one write of each kind in random order, so that all get the same noise. It
- * measures them alone, then with a second writer that syncs another file, and then compares 64
- * appenders with one. At the end, it prints which of the log's targets this disk has met.
+ * Compares the write-ahead log with the fastest possible writes on this disk (the <em>floor</em>)
+ * and with etcd's way of writing. Each round makes one write of each kind in random order, so that
+ * all get the same noise. It measures them alone, then with a second writer that syncs another
+ * file, and then compares 64 appenders with one. At the end, it prints which of the log's targets
+ * this disk has met.
  *
  * <p>Usage: {@code AppendComparison DIRECTORY [SECONDS]}, with the seconds for each of the four
- * parts.
+ * parts: alone, beside the second writer, one appender, and 64 appenders.
  */
 public final class AppendComparison {
     private static final int APPENDERS = 64;
     private static final int WARM_UP_ROUNDS = 4000;
 
-    /** More than any disk can do. Determines the memory for the samples. */
+    /** A rate that no disk reaches. It determines the size of the arrays for the samples. */
     private static final int ROUNDS_PER_SECOND_MAX = 20_000;
 
     private final int seconds;
@@ -52,7 +53,7 @@ public final class AppendComparison {
 
     private void run(Path directory) throws Exception {
         LinuxDisk disk = new LinuxDisk();
-        try (WriteAheadLog log = log(disk, directory.resolve("wal"));
+        try (WriteAheadLog log = createLog(disk, directory.resolve("wal"));
                 WriteMethods methods = new WriteMethods(disk, directory, log)) {
             List<WriteMethod> all = methods.all();
             System.out.println(
@@ -61,19 +62,29 @@ public final class AppendComparison {
                             + " of "
                             + log.writePath().measured());
             measure(all);
-            aim("p50, of the best floor", ratio(all, Kind.FLOOR, 50), 1.05);
-            aim("p50, of etcd's way", ratio(all, Kind.ETCD, 50), 0.75);
+            checkAtMost(
+                    "p50, of the best floor",
+                    ratio(all, Kind.FLOOR, /* percent= */ 50),
+                    /* atMost= */ 1.05);
+            checkAtMost(
+                    "p50, of etcd's way",
+                    ratio(all, Kind.ETCD, /* percent= */ 50),
+                    /* atMost= */ 0.75);
             System.out.println("# 4 KiB entries, a second writer syncs another file");
             try (DatabaseImitator _ = new DatabaseImitator(disk, directory.resolve("second"))) {
                 measure(all);
             }
-            aim("p99 beside a second writer, of etcd's way", ratio(all, Kind.ETCD, 99), 1.0);
-            appenders(log);
+            checkAtMost(
+                    "p99 beside a second writer, of etcd's way",
+                    ratio(all, Kind.ETCD, /* percent= */ 99),
+                    /* atMost= */ 1.0);
+            compareAppenders(log);
         }
         verdicts.forEach(System.out::println);
     }
 
-    private static WriteAheadLog log(Disk disk, Path path) throws IOException {
+    private static WriteAheadLog createLog(Disk disk, Path path) throws IOException {
+        // The bytes are the log's metadata as protobuf: member ID 1, cluster ID 1.
         return WriteAheadLog.create(
                 disk, new SystemClock(), path, new byte[] {8, 1, 16, 1}, WalOptions.defaults());
     }
@@ -99,15 +110,17 @@ public final class AppendComparison {
         all.forEach(System.out::println);
     }
 
+    /** The log's latency at a percentile, divided by that of the best method of {@code kind}. */
     private static double ratio(List<WriteMethod> all, Kind kind, double percent) {
         return WriteMethod.best(all, Kind.LOG, percent) / WriteMethod.best(all, kind, percent);
     }
 
-    private void aim(String what, double ratio, double atMost) {
-        tell(what, ratio, "at most", atMost, ratio <= atMost);
+    private void checkAtMost(String what, double ratio, double atMost) {
+        addVerdict(what, ratio, "at most", atMost, ratio <= atMost);
     }
 
-    private void tell(String what, double figure, String relation, double aim, boolean isMet) {
+    private void addVerdict(
+            String what, double figure, String relation, double aim, boolean isMet) {
         verdicts.add(
                 "%-6s %s: %.3f (aim: %s %.2f)"
                         .formatted(isMet ? "met" : "MISSED", what, figure, relation, aim));
@@ -115,16 +128,20 @@ public final class AppendComparison {
 
     // ---- many appenders ----
 
-    private void appenders(WriteAheadLog log) throws Exception {
+    private void compareAppenders(WriteAheadLog log) throws Exception {
         double one = appendsPerSecond(log, 1);
         double many = appendsPerSecond(log, APPENDERS);
         System.out.printf(
                 "# 100 B entries: 1 appender %.0f/s, %d appenders %.0f/s%n", one, APPENDERS, many);
         double times = many / one;
-        tell(APPENDERS + " appenders, times one", times, "at least", 20, times >= 20);
+        addVerdict(APPENDERS + " appenders, times one", times, "at least", 20, times >= 20);
     }
 
-    /** Appenders wait for their entry. The calling thread is the log writer, like in the server. */
+    /**
+     * Measures the throughput with a number of threads, each of which asks for one entry and waits
+     * for its commit. The calling thread writes and commits the entries in batches, like the
+     * server's log writer.
+     */
     private double appendsPerSecond(WriteAheadLog log, int appenders) throws Exception {
         CommitQueue queue = new CommitQueue();
         AtomicBoolean stop = new AtomicBoolean();
@@ -138,7 +155,7 @@ public final class AppendComparison {
                                 }
                             });
         }
-        // Higher than all indexes in the other parts.
+        // Start above the entry indexes that the measurements of latency have used in this log.
         long index = 1L << 32;
         byte[] entry = new byte[100];
         long started = System.nanoTime();

@@ -12,7 +12,7 @@ final class CommitQueue {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition submitted = lock.newCondition();
     private final Condition completed = lock.newCondition();
-    private long nextTicket;
+    private long issuedTickets;
     private long takenTickets;
     private long doneTickets;
     private boolean isClosed;
@@ -21,7 +21,7 @@ final class CommitQueue {
     void appendAndWait() {
         lock.lock();
         try {
-            long ticket = ++nextTicket;
+            long ticket = ++issuedTickets;
             submitted.signal();
             while (doneTickets < ticket && !isClosed) {
                 completed.awaitUninterruptibly();
@@ -35,11 +35,11 @@ final class CommitQueue {
     int takeBatch() {
         lock.lock();
         try {
-            while (nextTicket == takenTickets) {
+            while (issuedTickets == takenTickets) {
                 submitted.awaitUninterruptibly();
             }
-            int batch = (int) (nextTicket - takenTickets);
-            takenTickets = nextTicket;
+            int batch = (int) (issuedTickets - takenTickets);
+            takenTickets = issuedTickets;
             return batch;
         } finally {
             lock.unlock();

@@ -27,7 +27,7 @@ final class DatabaseImitator implements AutoCloseable {
 
     private void run(Disk disk, Path path) {
         try (Arena arena = Arena.ofConfined();
-                DiskFile file = WriteMethods.reserved(disk, path)) {
+                DiskFile file = WriteMethods.createPreallocated(disk, path)) {
             MemorySegment block = arena.allocate(WriteMethods.BLOCK).fill((byte) 2);
             SplittableRandom random = new SplittableRandom(1);
             long blocks = WriteMethods.FILE_BYTES / WriteMethods.BLOCK;

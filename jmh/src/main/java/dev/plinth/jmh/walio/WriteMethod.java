@@ -47,6 +47,7 @@ final class WriteMethod {
         count = 0;
     }
 
+    /** Does one write, and records its duration. */
     void sample() throws IOException {
         long started = System.nanoTime();
         operation.run();
@@ -60,7 +61,7 @@ final class WriteMethod {
         return sorted[(int) Math.min(count - 1, count * percent / 100)] / 1000.0;
     }
 
-    /** The best latency of a kind at a percentile. */
+    /** The lowest latency at a percentile among the methods of a kind, in microseconds. */
     static double best(List<WriteMethod> all, Kind kind, double percent) {
         return all.stream()
                 .filter(method -> method.kind == kind)

@@ -17,11 +17,12 @@ import java.util.List;
 
 /**
  * Creates the write methods that {@link AppendComparison} measures: Plinth's log, plain overwrites
- * of existing blocks as in {@code plinth disk bench}, and etcd's way of writing. Each has its own
- * files, because a block that another method has just written is faster to write again.
+ * of existing blocks as in {@code plinth disk bench} (the <em>floor</em>, the best that the disk
+ * can do), and etcd's way of writing. Each has its own files, because a block that another method
+ * has just written is faster to write again.
  *
- * <p>A file's position on the device changes its median by a few percent. So overwrites switch to
- * the next file every few hundred writes, like the log switches segments.
+ * <p>A file's position on the device changes the median latency by a few percent. So overwrites
+ * switch to the next file every few hundred writes, like the log switches segments.
  */
 final class WriteMethods implements AutoCloseable {
     static final int BLOCK = 4096;
@@ -43,16 +44,23 @@ final class WriteMethods implements AutoCloseable {
         this.disk = disk;
         this.directory = directory;
         add(Kind.LOG, "log: append + commit", appendOne(log));
-        add(Kind.FLOOR, "floor: direct, RWF_DSYNC", overwrite(BLOCK, true, OpenFlag.DIRECT));
-        add(Kind.FLOOR, "floor: direct, fdatasync", overwrite(BLOCK, false, OpenFlag.DIRECT));
-        add(Kind.FLOOR, "floor: buffered, RWF_DSYNC", overwrite(BLOCK, true));
-        add(Kind.FLOOR, "floor: buffered, fdatasync", overwrite(BLOCK, false));
+        add(
+                Kind.FLOOR,
+                "floor: direct, RWF_DSYNC",
+                overwrite(BLOCK, /* dsync= */ true, OpenFlag.DIRECT));
+        add(
+                Kind.FLOOR,
+                "floor: direct, fdatasync",
+                overwrite(BLOCK, /* dsync= */ false, OpenFlag.DIRECT));
+        add(Kind.FLOOR, "floor: buffered, RWF_DSYNC", overwrite(BLOCK, /* dsync= */ true));
+        add(Kind.FLOOR, "floor: buffered, fdatasync", overwrite(BLOCK, /* dsync= */ false));
         add(Kind.ETCD, "etcd's way: fallocate, buffered, fdatasync", etcdWay());
-        // An entry ends in the middle of a block, which the next commit writes again.
+        // Imitate the log's writes without its code. An entry ends in the middle of a block, so
+        // each commit writes two blocks, and the next commit writes the second one again.
         add(
                 Kind.EXPLANATION,
                 "the log's blocks alone: two, the first one again",
-                overwrite(2 * BLOCK, true, OpenFlag.DIRECT));
+                overwrite(2 * BLOCK, /* dsync= */ true, OpenFlag.DIRECT));
     }
 
     private void add(Kind kind, String name, Operation operation) {
@@ -63,13 +71,13 @@ final class WriteMethods implements AutoCloseable {
         return all;
     }
 
-    private DiskFile zeroed(OpenFlag... more) throws IOException {
+    private DiskFile createZeroed(OpenFlag... more) throws IOException {
         List<OpenFlag> flags = new ArrayList<>(List.of(OpenFlag.WRITE, OpenFlag.CREATE));
         flags.addAll(List.of(more));
         Path path = directory.resolve("zeroed-" + opened.size());
         DiskFile file = disk.open(path, 0600, flags.toArray(OpenFlag[]::new));
         opened.add(file);
-        // 64 blocks at a time, which divide the file without a remainder.
+        // Write 64 blocks at a time. The file is exactly 125 times that size.
         MemorySegment zeros = arena.allocate(FILE_BYTES / 125, BLOCK);
         for (long at = 0; at < FILE_BYTES; at += zeros.byteSize()) {
             file.pwrite(zeros, at);
@@ -78,7 +86,7 @@ final class WriteMethods implements AutoCloseable {
         return file;
     }
 
-    static DiskFile reserved(Disk disk, Path path) throws IOException {
+    static DiskFile createPreallocated(Disk disk, Path path) throws IOException {
         DiskFile file = disk.open(path, 0600, OpenFlag.WRITE, OpenFlag.CREATE);
         file.fallocate(AllocateMode.EXTEND, 0, FILE_BYTES);
         file.fsync();
@@ -94,16 +102,21 @@ final class WriteMethods implements AutoCloseable {
             log.commit();
             if (index[0] % RELEASE_ENTRIES == 0) {
                 log.releaseTo(index[0]);
-                log.purge(2);
+                log.purge(/* segmentsMax= */ 2);
             }
         };
     }
 
-    /** Overwrites one or two blocks. Advances by one block each time, whatever the length. */
+    /**
+     * Creates an operation that overwrites one or two blocks. It advances by one block each time,
+     * whatever the length.
+     *
+     * @param dsync whether to write with RWF_DSYNC, instead of calling fdatasync afterwards
+     */
     private Operation overwrite(int length, boolean dsync, OpenFlag... more) throws IOException {
         List<DiskFile> files = new ArrayList<>();
         for (int i = 0; i < FILES; i++) {
-            files.add(zeroed(more));
+            files.add(createZeroed(more));
         }
         MemorySegment bytes = arena.allocate(length, BLOCK).fill((byte) 1);
         long[] written = {0};
@@ -120,8 +133,12 @@ final class WriteMethods implements AutoCloseable {
         };
     }
 
+    /**
+     * Creates an operation that appends to a preallocated file, like etcd's log. When the file is
+     * full, it is emptied and allocated again.
+     */
     private Operation etcdWay() throws IOException {
-        DiskFile file = reserved(disk, directory.resolve("reserved"));
+        DiskFile file = createPreallocated(disk, directory.resolve("reserved"));
         opened.add(file);
         MemorySegment block = arena.allocate(BLOCK).fill((byte) 1);
         long[] at = {0};

@@ -1,9 +1,9 @@
 /**
- * Benchmarks of the log.
+ * Benchmarks of the write-ahead log.
  *
- * <p>{@link dev.plinth.jmh.walio.AppendBenchmark} measures one part at a time and shows allocations
+ * <p>{@link dev.plinth.jmh.walio.AppendBenchmark} measures appends alone, and shows allocations
  * ({@code -prof gc}). {@link dev.plinth.jmh.walio.AppendComparison} compares the log with the
- * disk's fastest writes and with etcd's way of writing. It takes turns within one run, because a
- * disk's speed changes from minute to minute.
+ * disk's fastest writes and with etcd's way of writing. It alternates between these within one run,
+ * because a disk's speed changes from minute to minute.
  */
 package dev.plinth.jmh.walio;

@@ -32,10 +32,11 @@ import org.jspecify.annotations.Nullable;
  * Stores etcd's buckets in the database file, with a write buffer in front, like etcd's own {@code
  * backend}.
  *
- * <p>The apply thread's changes are visible immediately. They reach the page store in batches (a
- * <em>flush</em>) and become durable at a <em>checkpoint</em>. Both happen on the committer's
- * thread. Until then, only the write-ahead log makes acknowledged entries durable, so the log must
- * keep everything after {@link #durableConsistentIndex}.
+ * <p>The apply thread applies raft's committed entries, and its changes are visible immediately.
+ * They reach the page store, which manages the file, in batches (a <em>flush</em>) and become
+ * durable at a <em>checkpoint</em>. Both happen on the committer's thread. Until then, only the
+ * write-ahead log makes acknowledged entries durable, so the log must keep everything after {@link
+ * #durableConsistentIndex}.
  *
  * <p><b>The most important guarantee:</b> the effects of a raft entry and the <em>consistent
  * index</em>, which says up to which entry the file is complete, are always in the same page-store
@@ -47,12 +48,15 @@ import org.jspecify.annotations.Nullable;
  * published revision, the segments of the write buffer, and the <em>generation</em>, a read
  * transaction on the result of the last flush. The flush first publishes the new generation, then
  * drops the segments. So if data is no longer in the segments that a reader loaded, the generation
- * that it loads next has it. Old generations are closed once {@link Epochs} says that no one reads
- * them.
+ * that it loads next has it. A reader first <em>pins an epoch</em> in {@link Epochs}, which
+ * announces that it is reading. Old generations are closed once their last reader has unpinned.
  */
 public final class Backend implements AutoCloseable {
 
-    /** If this many times the flush limit is buffered, the apply thread does a flush itself. */
+    /**
+     * If the write buffer exceeds this many times {@link BackendOptions#flushBytes}, the apply
+     * thread does a flush itself.
+     */
     private static final int BACKLOG_LIMIT = 32;
 
     private final BackendOptions options;
@@ -60,7 +64,9 @@ public final class Backend implements AutoCloseable {
     private final RevisionBuffer revisions = new RevisionBuffer();
     private final ReentrantLock applyLock = new ReentrantLock();
 
+    /** All buckets except {@code key}, with their changes that are not flushed yet. */
     private final SmallBuckets buckets;
+
     private final Flusher flusher;
     private final Committer committer;
 
@@ -82,7 +88,10 @@ public final class Backend implements AutoCloseable {
 
     private long applyingIndex;
     private long applyingTerm;
-    private boolean indexMoved;
+
+    /** Whether an entry has ended since the last flush took the changes. */
+    private boolean hasConsistentIndexMoved;
+
     private volatile @Nullable ChangeListener listener;
     private volatile LongSupplier bufferBytesMax = this::usualBufferBytesMax;
 
@@ -113,7 +122,7 @@ public final class Backend implements AutoCloseable {
 
     /**
      * The method {@code databaseOptions()} of release 0.1.0. Java cannot overload by return type,
-     * so the build renames this method to that name; see {@code OldMethods}.
+     * so the build step {@code OldMethods} gives this method that name in the class file.
      */
     @SuppressWarnings("deprecation")
     static dev.plinth.pagestore.Options old$databaseOptions() {
@@ -204,7 +213,10 @@ public final class Backend implements AutoCloseable {
         return revisions.bufferedBytes() > bufferBytesMax.getAsLong();
     }
 
-    /** The size of the write buffer at which the apply thread flushes, unless it is limited. */
+    /**
+     * The size of the write buffer at which the apply thread flushes, unless {@link #limitBuffer}
+     * has set another one.
+     */
     public long usualBufferBytesMax() {
         return BACKLOG_LIMIT * options.flushBytes();
     }
@@ -219,8 +231,9 @@ public final class Backend implements AutoCloseable {
 
     /**
      * Limits the memory for applying and flushing one transaction, however much it changes. Each
-     * time its changes take so many bytes of heap, they move to a scratch file, which has no name
-     * and is gone after their flush. Call this once, before the first write.
+     * time its changes take {@code bytes} of heap, they <em>spill</em>: they move to a scratch
+     * file, which has no name and is gone after their flush. Call this once, before the first
+     * write.
      *
      * <p>If that file cannot be written, the change throws {@link DatabaseException.Failed}, and
      * the caller must {@linkplain #abandonEntry abandon its entry}. If the flush of such a
@@ -238,8 +251,8 @@ public final class Backend implements AutoCloseable {
 
     /**
      * Takes the apply lock for a few small entries, so that {@link #beginEntry} neither waits nor
-     * flushes. Returns false if it would have to. Otherwise, call {@link #endMaintenance} after
-     * them.
+     * flushes. Returns false, without the lock, if a wait or a flush would be needed. Otherwise,
+     * call {@link #endMaintenance} after the entries to release the lock.
      */
     public boolean tryBeginEntries() {
         return !isBacklogFull() && !applyLock.hasQueuedThreads() && applyLock.tryLock();
@@ -252,7 +265,7 @@ public final class Backend implements AutoCloseable {
         if (applyingTerm > 0) {
             consistentTerm = applyingTerm;
         }
-        indexMoved = true;
+        hasConsistentIndexMoved = true;
         committer.pending(pendingOperations.incrementAndGet());
         inEntry = false;
         applyLock.unlock();
@@ -303,8 +316,8 @@ public final class Backend implements AutoCloseable {
     }
 
     /**
-     * Starts changes that do not belong to an entry and do not affect the consistent index. Calls
-     * can be nested.
+     * Takes the apply lock for <em>maintenance</em>: changes that do not advance the consistent
+     * index. Calls can be nested, also within an entry.
      */
     public void beginMaintenance() {
         applyLock.lock();
@@ -383,12 +396,16 @@ public final class Backend implements AutoCloseable {
         }
     }
 
-    /** Visits the changes of a revision in order. Only within the entry that has made it. */
+    /**
+     * Visits the changes of revision {@code main} in order. Call this only within the entry that
+     * has created that revision.
+     */
     public void visitRevision(long main, ChangeListener.Revisions visitor) {
         requireApplyLock();
         RevisionSegment[] segments = revisions.segments();
         int first = segments.length - 1;
-        while (!segments[first].reaches(main, 0)) {
+        // Go back to the segment with the first change of the revision.
+        while (!segments[first].reaches(main, /* sub= */ 0)) {
             first--;
         }
         for (int i = first; i < segments.length; i++) {
@@ -406,15 +423,15 @@ public final class Backend implements AutoCloseable {
         }
     }
 
-    /** Index of the current entry. Only within it. */
+    /** Index of the raft entry that is being applied. Call this only within that entry. */
     public long applyingIndex() {
         requireApplyLock();
         return applyingIndex;
     }
 
     /**
-     * Visits all entries in key order, including changes that are not flushed yet. Not for bucket
-     * {@code key}.
+     * Visits all of a bucket's pairs in key order, including changes that are not flushed yet. Not
+     * for bucket {@code key}.
      */
     public void forEach(SchemaBucket bucket, BiConsumer<byte[], byte[]> action) {
         applyLock.lock();
@@ -487,10 +504,11 @@ public final class Backend implements AutoCloseable {
     // --- the committer's thread ---
 
     /**
-     * Lets the committer sleep for minutes while nobody reads or writes. Its caller must use {@link
-     * Committer#onWork}.
+     * Lets the committer sleep for minutes while nobody reads or writes. The thread that drives the
+     * committer must then register with {@link Committer#onWork} to be woken.
      */
     public void restWhenIdle() {
+        // A read marks pages as verified, and the committer must wake to let those marks expire.
         database.onFirstCheck(committer::endRest);
         committer.allowRest();
     }
@@ -500,7 +518,7 @@ public final class Backend implements AutoCloseable {
         database.shrinkBuffers();
     }
 
-    /** Does flushes and checkpoints. */
+    /** Returns the committer, which does flushes and checkpoints when they are due. */
     public Committer committer() {
         return committer;
     }
@@ -519,17 +537,21 @@ public final class Backend implements AutoCloseable {
         return flusher.flush();
     }
 
-    /** Takes the changes of all complete entries; null if there are none. */
+    /**
+     * Takes the changes of all complete entries for a flush. Returns null if there are none, or if
+     * an entry was abandoned.
+     */
     @Nullable FlushBatch seal() {
         applyLock.lock();
         try {
-            // A snapshot or a hash of the file would lack acknowledged writes.
+            // Throw instead of returning null, or a snapshot or a hash of the file would silently
+            // lack acknowledged writes.
             requireUndamaged();
             if (isAbandoned) {
                 return null;
             }
             RevisionSegment[] segments = revisions.seal();
-            if (segments.length == 0 && !buckets.isChanged() && !indexMoved) {
+            if (segments.length == 0 && !buckets.isChanged() && !hasConsistentIndexMoved) {
                 return null;
             }
             FlushBatch batch =
@@ -539,7 +561,7 @@ public final class Backend implements AutoCloseable {
                             consistentIndex,
                             consistentTerm,
                             pendingOperations.getAndSet(0));
-            indexMoved = false;
+            hasConsistentIndexMoved = false;
             return batch;
         } finally {
             applyLock.unlock();
@@ -630,7 +652,7 @@ public final class Backend implements AutoCloseable {
         flusher.onCheckpoint(listener);
     }
 
-    /** Size of the file up to the high water mark, as etcd reports it. */
+    /** Size of the database up to its last allocated page, as etcd reports it. */
     public long sizeBytes() {
         return generations.newest().transaction().sizeBytes();
     }
@@ -642,7 +664,8 @@ public final class Backend implements AutoCloseable {
 
     /**
      * {@link #sizeInUseBytes} without the pages that only readers or the last checkpoint still
-     * need. Those count as in use until a later write, which may never come to a full database.
+     * need. Such pages count as in use until a later write, and a database that is full may never
+     * get one.
      */
     public long sizeOfContentBytes() {
         Stats stats = database.stats();

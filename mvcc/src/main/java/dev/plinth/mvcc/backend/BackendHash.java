@@ -11,8 +11,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * The hash of the whole backend. For each bucket, sorted by name, it covers the name, then all keys
- * and values in order. It skips the entries that may differ between members.
+ * Computes the CRC-32C of the whole database, for etcd's call Maintenance.Hash. For each bucket,
+ * sorted by name, it covers the name, then all keys and values in order. It skips the entries that
+ * may differ between members.
  */
 public final class BackendHash {
     private static final Set<byte[]> IGNORED_IN_META = ignored();
@@ -55,7 +56,7 @@ public final class BackendHash {
                 crc.update(view.segment(), view.offset(), view.length());
                 cursor.value(view);
                 crc.update(view.segment(), view.offset(), view.length());
-                Paced.betweenSteps();
+                Paced.betweenSteps(); // may pause, so that other threads get the core
             }
         }
         return crc.value();

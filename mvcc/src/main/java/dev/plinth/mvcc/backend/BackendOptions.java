@@ -1,7 +1,8 @@
 package dev.plinth.mvcc.backend;
 
 /**
- * When to flush buffered changes to the page store, and when to make the page store durable.
+ * Says when to <em>flush</em>, which moves buffered changes to the database file without a sync,
+ * and when to make a <em>checkpoint</em>, which makes that file durable.
  *
  * @param flushIntervalNanos how long changes may stay only in the write buffer
  * @param flushOperations number of changes that trigger a flush
@@ -17,7 +18,8 @@ public record BackendOptions(
         long checkpointBytes) {
 
     /**
-     * etcd's limits for a flush, 100 ms and 10 000 operations; a checkpoint every 5 s or 64 MiB.
+     * Flushes after 100 ms or 10 000 operations, as etcd does, or after 1 MiB. Makes a checkpoint
+     * every 5 s or 64 MiB.
      */
     public static final BackendOptions DEFAULT =
             new BackendOptions(100_000_000L, 10_000, 1L << 20, 5_000_000_000L, 64L << 20);

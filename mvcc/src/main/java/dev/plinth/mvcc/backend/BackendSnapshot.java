@@ -15,7 +15,7 @@ import java.nio.channels.WritableByteChannel;
 public final class BackendSnapshot implements AutoCloseable {
     private final ReadTransaction transaction;
 
-    /** The content that a transaction sees. Closing this ends the transaction. */
+    /** Creates a snapshot of what a transaction sees. Closing the snapshot ends the transaction. */
     public BackendSnapshot(ReadTransaction transaction) {
         this.transaction = transaction;
     }
@@ -25,11 +25,15 @@ public final class BackendSnapshot implements AutoCloseable {
         return metaLong(MetaKeys.consistentIndex());
     }
 
-    /** Term of that entry; 0 if the file does not contain it, as before etcd 3.5. */
+    /**
+     * Term of the entry at {@link #consistentIndex}; 0 if the file does not contain it, as before
+     * etcd 3.5.
+     */
     public long consistentTerm() {
         return metaLong(MetaKeys.term());
     }
 
+    /** Reads a number from bucket {@code meta}; 0 if it is missing or does not have eight bytes. */
     private long metaLong(byte[] key) {
         Bucket meta = transaction.bucket(SchemaBucket.META.nameBytes());
         ByteView value = new ByteView();

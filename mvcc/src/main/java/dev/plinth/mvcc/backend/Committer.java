@@ -4,11 +4,13 @@ import dev.plinth.pagestore.error.DatabaseException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Flushes the write buffer to the page store and makes checkpoints, as {@link BackendOptions} say.
- * One thread drives it. The apply thread only waits for it while it hands over the buffer.
+ * Flushes the write buffer to the page store (the database file), and makes checkpoints, which make
+ * that file durable. {@link BackendOptions} say when. One thread drives it. The thread that applies
+ * log entries only waits while a flush takes over the buffer.
  *
- * <p>The intervals count from the first call, not from a write. Otherwise, all members of a cluster
- * would be busy at the same moments, and no quorum could do without a busy one.
+ * <p>The intervals count from the first call of {@link #doWork}, not from a write. All members of a
+ * cluster apply a write at about the same time, so they would otherwise flush at the same moments,
+ * and every quorum would have to wait for a busy member.
  *
  * <p>To prevent checkpoints from delaying flushes, call {@link #doFlushes} and {@link
  * #doCheckpoints} from two threads instead of {@link #doWork}.
@@ -21,7 +23,8 @@ public final class Committer {
     private static final long PAUSE_NANOS_MAX = 500_000_000;
 
     /**
-     * How often the checksum checks of pages expire, so that the next reader checks a page again.
+     * A reader verifies a page's checksum, and later readers rely on that. The results expire at
+     * this interval, so that the next reader checks the page again.
      */
     private static final long RECHECK_NANOS = 1_000_000_000;
 
@@ -33,16 +36,23 @@ public final class Committer {
 
     private final Backend backend;
     private final BackendOptions options;
+
+    /** When the current flush interval began. */
     private long intervalStartNanos;
 
     /** Whether the thread wakes by itself for the next flush. It does until the writes pause. */
     private volatile boolean isFlushTimed;
 
-    private boolean hasFlushTime;
-    private long checkPeriod;
+    private boolean hasFlushIntervalBegun;
+
+    /** The time at which the page checks last expired, in units of {@link #RECHECK_NANOS}. */
+    private long recheckPeriod;
+
+    /** Bytes flushed since the last checkpoint. */
     private final AtomicLong flushedBytes = new AtomicLong();
+
     private long lastCheckpointNanos;
-    private boolean hasCheckpointTime;
+    private boolean hasCheckpointIntervalBegun;
     private volatile Runnable wakeUp = () -> {};
     private volatile boolean mayRest;
     private volatile boolean isResting;
@@ -71,21 +81,25 @@ public final class Committer {
     }
 
     /** Starts to rest if that is allowed and no work is pending. Returns whether it did. */
-    private boolean beginsRest() {
+    private boolean tryBeginRest() {
         if (!mayRest || isFlushTimed) {
             return false;
         }
-        isResting = true; // before the look, so that nothing goes unnoticed
+        // Set this before looking for work, so that work which arrives meanwhile wakes the thread.
+        isResting = true;
         if (backend.flusher().isCheckpointWanted()
                 || backend.flusher().hasChecks()
-                || flushable() > 0) {
+                || flushableOperations() > 0) {
             isResting = false;
             return false;
         }
         return true;
     }
 
-    /** Called for each operation, with the number of those that wait for a flush. */
+    /**
+     * Wakes the thread if it must start timing a flush, or if the buffer is full. Called after each
+     * change, with the number of changes that wait for a flush.
+     */
     void pending(int operations) {
         if ((operations == 1 && !isFlushTimed) || isFull(operations)) {
             wakeUp.run();
@@ -102,7 +116,7 @@ public final class Committer {
      * the callback of {@link #onWork} wakes it.
      */
     public long idleNanosMax(long nowNanos) {
-        if (beginsRest()) {
+        if (tryBeginRest()) {
             return REST_NANOS;
         }
         long idleNanos = PAUSE_NANOS_MAX;
@@ -136,28 +150,29 @@ public final class Committer {
 
     /** Does a flush if one is due. Returns the number of flushed operations. */
     public int doFlushes(long nowNanos) {
-        if (nowNanos / RECHECK_NANOS != checkPeriod) {
-            checkPeriod = nowNanos / RECHECK_NANOS;
+        if (nowNanos / RECHECK_NANOS != recheckPeriod) {
+            recheckPeriod = nowNanos / RECHECK_NANOS;
             backend.flusher().expireChecks();
         }
-        if (!hasFlushTime) {
-            hasFlushTime = true;
+        if (!hasFlushIntervalBegun) {
+            hasFlushIntervalBegun = true;
             intervalStartNanos = nowNanos;
         }
         long interval = options.flushIntervalNanos();
-        boolean isTime = isFlushTimed && nowNanos - intervalStartNanos >= interval;
-        if (isTime && flushable() == 0) {
-            isFlushTimed = false; // before the next look, so that no operation goes unnoticed
+        boolean isIntervalOver = isFlushTimed && nowNanos - intervalStartNanos >= interval;
+        if (isIntervalOver && flushableOperations() == 0) {
+            // Clear this before counting again, so that a later operation wakes the thread.
+            isFlushTimed = false;
         }
-        int operations = flushable();
+        int operations = flushableOperations();
         if (operations == 0) {
             return 0;
         }
         isFlushTimed = true;
-        intervalStartNanos = lastTick(intervalStartNanos, interval, nowNanos);
+        intervalStartNanos = currentIntervalStart(intervalStartNanos, interval, nowNanos);
         if (isFull(operations)) {
             intervalStartNanos = nowNanos;
-        } else if (!isTime) {
+        } else if (!isIntervalOver) {
             return 0;
         }
         long bytes = backend.bufferedBytes();
@@ -166,23 +181,31 @@ public final class Committer {
         return flushed;
     }
 
-    private static long lastTick(long earlierTick, long interval, long nowNanos) {
-        return nowNanos - (nowNanos - earlierTick) % interval;
+    /**
+     * Returns the latest time up to now that is a whole number of intervals after {@code
+     * earlierStart}.
+     */
+    private static long currentIntervalStart(long earlierStart, long interval, long nowNanos) {
+        return nowNanos - (nowNanos - earlierStart) % interval;
     }
 
-    private int flushable() {
+    /** Number of operations that wait for a flush; 0 if a damaged page has stopped all writing. */
+    private int flushableOperations() {
         return backend.damage() == null ? backend.pendingOperations() : 0;
     }
 
-    /** Writes a few flushed pages ahead of their checkpoint. Returns 1 if it did, otherwise 0. */
+    /**
+     * Writes a few flushed pages to the device, so that the next checkpoint has less to write.
+     * Returns 1 if it did, otherwise 0.
+     */
     public int doWriteBehind() {
         return backend.flusher().writeBehind() ? 1 : 0;
     }
 
     /** Makes a checkpoint if one is due. Returns 1 if it did, otherwise 0. */
     public int doCheckpoints(long nowNanos) {
-        if (!hasCheckpointTime) {
-            hasCheckpointTime = true;
+        if (!hasCheckpointIntervalBegun) {
+            hasCheckpointIntervalBegun = true;
             lastCheckpointNanos = nowNanos;
         }
         if (!backend.flusher().isCheckpointWanted()
@@ -193,12 +216,13 @@ public final class Committer {
         lastCheckpointNanos =
                 flushedBytes.getAndSet(0) >= options.checkpointBytes()
                         ? nowNanos
-                        : lastTick(
+                        : currentIntervalStart(
                                 lastCheckpointNanos, options.checkpointIntervalNanos(), nowNanos);
         try {
             backend.flusher().checkpoint();
         } catch (DatabaseException.Corrupted e) {
-            // Damage has ended a flush between its steps, so the file must stay as it is.
+            // A damaged page has interrupted a flush of several transactions, whose first part must
+            // not become durable alone.
             backend.stopWriting(e);
             return 0;
         }

@@ -11,7 +11,9 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Tells an operator which keys a damaged page affects. The page store only knows their revisions.
+ * Tells an operator which keys a damaged page affects. The database's own keys are revisions, so
+ * this class reads the clients' keys from the stored values, which are encoded {@code
+ * mvccpb.KeyValue}s.
  */
 public final class DamagedKeys {
     private static final int KEY_FIELD = 1;
@@ -31,6 +33,7 @@ public final class DamagedKeys {
                 if (reader.next() && reader.is(KEY_FIELD, ProtoReader.BYTES)) {
                     long length = reader.varint();
                     int from = (int) reader.position();
+                    // The length may be damaged, so stay within the value.
                     int to = from + Math.clamp(length, 0, value.length - from);
                     keys.add(KeyText.printableOrHex(Arrays.copyOfRange(value, from, to)));
                 }

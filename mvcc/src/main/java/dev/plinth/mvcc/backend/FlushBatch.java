@@ -14,12 +14,23 @@ import dev.plinth.pagestore.WriteTransaction;
  * entry that they include.
  */
 final class FlushBatch {
+    /**
+     * How full to make the pages of bucket {@code key}, as a fraction. New revisions only go to its
+     * end.
+     */
     private static final double FILL_PERCENT = 0.9;
 
+    /** The parts of the write buffer with the new revisions, oldest first. */
     final RevisionSegment[] segments;
+
+    /** The consistent index: the index of the last raft entry that this batch includes. */
     final long index;
+
     final int operations;
+
+    /** The changes of all buckets except {@code key}. */
     private final Overlay changes;
+
     private final long term;
 
     /** Whether the page store has the changes, although readers may not see that yet. */
@@ -35,17 +46,17 @@ final class FlushBatch {
 
     /**
      * Writes the changes and their consistent index in one transaction, unless an earlier call has
-     * done so. If a large transaction has spilled to a scratch file, this takes several
-     * transactions, which only become durable together.
+     * done so. If a client's transaction was too large for the heap and has <em>spilled</em> to a
+     * scratch file, this takes several page-store transactions, which only become durable together.
      */
     void commit(Database database) {
         if (isCommitted) {
             return;
         }
         if (hasSpilled()) {
-            database.commitInSteps(() -> commitRest(database, commitSpilled(database)));
+            database.commitInSteps(() -> commitRemainder(database, commitSpilled(database)));
         } else {
-            commitRest(database, 0);
+            commitRemainder(database, /* from= */ 0);
         }
         isCommitted = true;
     }
@@ -60,8 +71,9 @@ final class FlushBatch {
     }
 
     /**
-     * Commits after each spilled segment, because a transaction has all its pages in memory.
-     * Returns the index of the segment after the last of them.
+     * Writes the segments up to the last spilled one. Commits after each spilled segment, because a
+     * page-store transaction has all its pages in memory. Returns the position of the first segment
+     * that is not written yet.
      */
     private int commitSpilled(Database database) {
         int from = 0;
@@ -71,7 +83,8 @@ final class FlushBatch {
                     appendRevisions(write, from, i + 1);
                     write.commit();
                 }
-                // Only the commit copies the pairs.
+                // Verify the scratch file's checksum only now, because it is the commit that copies
+                // the pairs from that file.
                 spilled.requireIntact();
                 from = i + 1;
             }
@@ -79,7 +92,11 @@ final class FlushBatch {
         return from;
     }
 
-    private void commitRest(Database database, int from) {
+    /**
+     * Commits the segments starting at position {@code from}, the other buckets, and the consistent
+     * index.
+     */
+    private void commitRemainder(Database database, int from) {
         try (WriteTransaction write = database.beginWrite()) {
             appendRevisions(write, from, segments.length);
             SmallBuckets.write(write, changes);
@@ -97,11 +114,13 @@ final class FlushBatch {
     private void appendRevisions(WriteTransaction write, int from, int to) {
         Bucket bucket = Backend.bucket(write, SchemaBucket.KEY);
         bucket.setFillPercent(FILL_PERCENT);
-        byte[] put = RevisionKey.encode(0, 0, false);
-        byte[] tombstone = RevisionKey.encode(0, 0, true);
+        // Two reusable keys. The loop overwrites their revision for each entry.
+        byte[] put = RevisionKey.encode(0, 0, /* tombstone= */ false);
+        byte[] tombstone = RevisionKey.encode(0, 0, /* tombstone= */ true);
         for (int i = from; i < to; i++) {
             RevisionSegment segment = segments[i];
-            // All of them. The method adds 1, so the maximum could overflow.
+            // Count all entries. entriesUpTo adds 1 to its argument, so Long.MAX_VALUE could
+            // overflow.
             int entries = segment.entriesUpTo(Long.MAX_VALUE - 1);
             for (int entry = 0; entry < entries; entry++) {
                 long main = segment.main(entry);

@@ -14,31 +14,37 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Does all writing to the file of a {@link Backend}: flushes, checkpoints, and the commits of
- * compaction and defragmentation. Any thread that does not have the apply lock.
+ * compaction and defragmentation. A flush moves buffered changes to the file, and a checkpoint
+ * makes them durable. Any thread may call it, unless it holds the backend's apply lock.
  */
 final class Flusher {
     private final Backend backend;
     private final Database database;
+
+    /** The states of the file that readers see. Each commit publishes a new one. */
     private final Generations generations;
+
     private final SmallBuckets buckets;
     private final ReentrantLock flushLock = new ReentrantLock();
 
     /** Always taken before the flush lock. */
     private final ReentrantLock checkpointLock = new ReentrantLock();
 
+    /** Index of the last raft entry that a checkpoint has made durable. */
     private volatile long durableConsistentIndex;
 
     private volatile LongConsumer checkpointListener = index -> {};
 
-    // Guarded by the flush lock; the volatile one is also read without it.
+    /** Index of the last raft entry that is in the file. Guarded by the flush lock. */
     private long flushedIndex;
 
+    /** Written with the flush lock held, and also read without it. */
     private volatile boolean isCheckpointWanted;
 
     /**
      * The changes of a flush that has failed, for example because the disk was full for a moment.
-     * The next flush must write them first: they are no longer among the new changes, but its
-     * consistent index covers them. Guarded by the flush lock.
+     * The next flush must write them first: they are no longer among the new changes, but the raft
+     * index that it stores in the file says that they are included. Guarded by the flush lock.
      */
     private @Nullable FlushBatch unfinished;
 
@@ -54,6 +60,7 @@ final class Flusher {
         this.durableConsistentIndex = flushedIndex;
     }
 
+    /** Moves the changes of all complete entries to the file. Returns the number of operations. */
     int flush() {
         flushLock.lock();
         try {
@@ -77,7 +84,7 @@ final class Flusher {
         try {
             FlushBatch failed = unfinished;
             int operations = failed == null ? 0 : write(failed);
-            FlushBatch batch = backend.seal();
+            FlushBatch batch = backend.seal(); // takes the buffered changes
             return batch == null ? operations : operations + write(batch);
         } catch (DatabaseException.Corrupted e) {
             backend.stopWriting(e);
@@ -95,23 +102,28 @@ final class Flusher {
         batch.commit(database);
         flushedIndex = batch.index;
         wantCheckpoint();
+        // Let readers see the new state of the file before the changes leave the buffers.
         generations.publish(database);
         buckets.flushed();
         backend.revisions().drop(batch.segments.length);
         unfinished = null;
+        // Add all revisions to the work that a start would need, which decides when the key index
+        // is saved. The bound is below the maximum because entriesUpTo adds 1 to it.
         for (RevisionSegment segment : batch.segments) {
             backend.indexSupport().count(segment.entriesUpTo(Long.MAX_VALUE - 1), segment.bytes());
         }
+        // Close the scratch files of very large transactions, unless a reader still uses them.
         var _ = backend.revisions().closeUnreadFiles();
         // Never 0, which would mean that nothing was flushed.
         return Math.max(batch.operations, 1);
     }
 
+    /** Runs {@code change} in a transaction of its own, without flushing the write buffer. */
     void rewriteRevisions(Consumer<WriteTransaction> change) {
         flushLock.lock();
         try {
             if (backend.isAbandoned() || backend.damage() != null) {
-                backend.requireUndamaged();
+                backend.requireUndamaged(); // if damage is the cause, throw that instead
                 throw new IllegalStateException("an entry has failed, so the file must not change");
             }
             try (WriteTransaction write = database.beginWrite()) {
@@ -143,7 +155,10 @@ final class Flusher {
         backend.committer().endRest();
     }
 
-    /** Whether {@link #expireChecks} has anything to do. Any thread. */
+    /**
+     * Whether any page counts as verified, so that {@link #expireChecks} has something to do. Any
+     * thread.
+     */
     boolean hasChecks() {
         return database.savesChecksums() && database.hasChecks();
     }
@@ -219,11 +234,13 @@ final class Flusher {
                             flushLocked();
                         }
                     } finally {
-                        // Also after an error, so that another start in this process can open it.
+                        // Close the file after an error too, so that this process can open it
+                        // again.
                         generations.close();
                         backend.revisions().closeFiles();
                         isClosed = true;
-                        // Another thread may still be sending a copy that this one has begun.
+                        // Wait even for read transactions that this thread has begun: another
+                        // thread may still be sending a snapshot from one.
                         database.closeAfterReaders();
                     }
                 }

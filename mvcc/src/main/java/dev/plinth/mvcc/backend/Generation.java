@@ -7,7 +7,10 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
 
-/** The page store's content after a flush: one read transaction that all readers share. */
+/**
+ * One state of the database file, such as that after a flush of the write buffer. It is a single
+ * read transaction that all readers of that state share.
+ */
 public final class Generation {
     private final ReadTransaction transaction;
     private final Map<SchemaBucket, Bucket> buckets = new EnumMap<>(SchemaBucket.class);

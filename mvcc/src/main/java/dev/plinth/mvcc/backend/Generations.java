@@ -6,14 +6,19 @@ import java.util.ArrayDeque;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The page store's states for readers: the newest one, and older ones that will be closed once
- * {@link Epochs} says that no one reads them. All changes need the backend's flush lock; any thread
- * may call {@link #newest}.
+ * Keeps the states of the database file that readers use. Each is a {@link Generation}, a shared
+ * read transaction. New readers get the newest one, and older ones are closed once {@link Epochs}
+ * says that no one reads them. All changes need the backend's flush lock; any thread may call
+ * {@link #newest}.
  */
 final class Generations {
     private static final long CLOSE_WAIT_SECONDS = 10;
 
-    /** A generation that new readers no longer get. */
+    /**
+     * A generation that new readers no longer get.
+     *
+     * @param epoch readers that have pinned this epoch or a later one cannot be using it
+     */
     private record RetiredGeneration(Generation generation, long epoch) {}
 
     private final Epochs epochs;

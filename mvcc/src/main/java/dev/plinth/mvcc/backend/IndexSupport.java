@@ -30,17 +30,26 @@ public final class IndexSupport {
                 Math.min(options.checkpointBytes(), BackendOptions.DEFAULT.checkpointBytes());
     }
 
-    /** Whether the database can tell that a saved index is its own. */
+    /**
+     * Whether an index can be saved. Only a database with page checksums stores a mark, by which it
+     * recognises its saved index.
+     */
     public boolean isAvailable() {
         return database.savesChecksums();
     }
 
-    /** The files for the index. */
+    /**
+     * Returns the side file for the index. Content with another version than {@code format} counts
+     * as missing.
+     */
     public SideFile file(int format) {
         return database.sideFile(KIND, format);
     }
 
-    /** Makes everything durable, and pins it together with its saved index, for another member. */
+    /**
+     * Makes everything durable, and returns a fixed state of the database with its saved index, to
+     * be sent to another member.
+     */
     public TransferCopy beginTransfer() {
         backend.forceCommit();
         return database.beginTransfer(KIND);
@@ -51,10 +60,13 @@ public final class IndexSupport {
         return isAvailable() ? database.mark() : SideFile.NO_MARK;
     }
 
-    /** Sets the mark. Each state that has it also has all entries applied so far. */
+    /**
+     * Stores the mark in the database. Flushes first, so that the file never has the mark without
+     * all entries that were applied before it.
+     */
     public void setMark(long mark) {
         backend.flush();
-        backend.rewriteRevisions(write -> write.setMark(mark));
+        backend.rewriteRevisions(write -> write.setMark(mark)); // changes no revision
     }
 
     /**
@@ -65,15 +77,22 @@ public final class IndexSupport {
         return unitBytes;
     }
 
-    /** The work to index all revisions that were read at the start or flushed since, in bytes. */
+    /**
+     * The work of adding to the index all revisions that were read at the start or flushed since.
+     * It is given as the number of bytes that take equally long to read, and only grows.
+     */
     public long replayCost() {
         return replayCost.get();
     }
 
-    /** Adds to {@link #replayCost}. */
+    /**
+     * Adds the work for a number of revisions, whose pairs have {@code bytes} in total, to {@link
+     * #replayCost}.
+     */
     public void count(long revisions, long bytes) {
         long cost = revisions * REVISION_BYTES + bytes;
         long before = replayCost.getAndAdd(cost);
+        // Run the callback each time the cost passes a multiple of an eighth of the unit.
         long step = Math.max(1, unitBytes / 8);
         if (before / step != (before + cost) / step) {
             wakeUp.run();

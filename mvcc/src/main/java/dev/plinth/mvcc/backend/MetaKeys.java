@@ -11,7 +11,7 @@ public final class MetaKeys {
         return bytes("consistent_index");
     }
 
-    /** Term of that entry, u64 big-endian. */
+    /** Term of the last applied raft entry, u64 big-endian. */
     public static byte[] term() {
         return bytes("term");
     }
@@ -31,7 +31,7 @@ public final class MetaKeys {
         return bytes("scheduledCompactRev");
     }
 
-    /** The schema version as ASCII {@code major.minor.0}; missing in files of 3.5. */
+    /** The schema version as ASCII {@code major.minor.0}; missing in files of etcd 3.5. */
     public static byte[] storageVersion() {
         return bytes("storageVersion");
     }

@@ -22,7 +22,10 @@ public final class OfflineDefragmentation {
     /** Receives the progress of the copy, after each mebibyte and at the end. */
     @FunctionalInterface
     public interface Progress {
-        /** Number of bytes of keys and values. The total is an estimate that is never exceeded. */
+        /**
+         * Reports how many bytes of keys and values are copied. {@code totalBytes} is an estimate,
+         * which {@code bytes} never exceeds.
+         */
         void copied(long bytes, long totalBytes);
     }
 
@@ -47,12 +50,14 @@ public final class OfflineDefragmentation {
             long total = source.stats().inUseBytes();
             Options copyOptions = options.withPageSize(source.pageSize());
             try (Database target = Database.open(disk, copy, copyOptions)) {
+                // This is bbolt's meaning of compaction: a copy without free pages, with all
+                // history.
                 Compaction.copy(
                         source,
                         target,
                         COPY_BYTES_PER_TRANSACTION,
                         bytes -> progress.copied(Math.min(bytes, total), total));
-                target.checkpoint();
+                target.checkpoint(); // makes the copy durable
                 disk.rename(copy, file);
             } catch (IOException | RuntimeException e) {
                 try {
@@ -69,6 +74,8 @@ public final class OfflineDefragmentation {
     }
 
     /**
+     * Rewrites the file, given the options class of release 0.1.0.
+     *
      * @deprecated use {@link #rewrite(Disk, Path, Options, Progress)}
      */
     @Deprecated(since = "0.2.0")

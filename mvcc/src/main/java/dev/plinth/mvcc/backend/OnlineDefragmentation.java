@@ -4,14 +4,16 @@ import dev.plinth.pagestore.OnlineShrink;
 import java.util.concurrent.Semaphore;
 
 /**
- * Shrinks the file of a backend while it is in use, by means of {@link OnlineShrink}. Any thread,
- * but only one at a time.
+ * Shrinks the file of a backend while it is in use, by means of {@link OnlineShrink}. A
+ * <em>pass</em> searches for pages to move, and then moves them toward the start of the file in
+ * small <em>steps</em>. Any thread may run it, but only one at a time.
  *
- * <p>A step is a short page-store transaction, like a flush. So a flush waits for at most one step,
- * and puts do not wait at all, because they go to the write buffer. Pages that a step has freed are
- * only reusable after a checkpoint has made the step durable. So this makes checkpoints in between,
- * even if only the arrangement of pages has changed. The file is truncated once neither of its two
- * meta pages needs the end.
+ * <p>A step is a short page-store transaction, like a flush of the write buffer. So a flush waits
+ * for at most one step, and puts do not wait at all, because they go to the write buffer. Pages
+ * that a step has freed are only reusable after a checkpoint has made the step durable. So this
+ * makes checkpoints in between, even if only the arrangement of pages has changed. The file has two
+ * meta pages, which describe its last two durable states. It is truncated once neither state uses
+ * the pages at its end.
  */
 final class OnlineDefragmentation {
     /** Limits how long a flush has to wait. */
@@ -30,12 +32,15 @@ final class OnlineDefragmentation {
      */
     private static final int IDLE_PASSES = 5;
 
-    /** A file system may pass a truncation on to the device, where the log then waits for it. */
+    /**
+     * The most to truncate at a time. A file system may pass a truncation on to the device, and the
+     * write-ahead log's syncs then wait for it.
+     */
     static final long CUT_BYTES_MAX = 1 << 20;
 
     private final Backend backend;
     private final OnlineShrink shrink;
-    private final Semaphore turn = new Semaphore(1);
+    private final Semaphore runPermit = new Semaphore(1);
     private volatile boolean isStopped;
 
     OnlineDefragmentation(Backend backend, OnlineShrink shrink) {
@@ -43,13 +48,16 @@ final class OnlineDefragmentation {
         this.shrink = shrink;
     }
 
-    /** Returns when nothing more can be released; false if {@link #stop} was called earlier. */
+    /**
+     * Shrinks the file until nothing more can be released. Returns false if {@link #stop} has ended
+     * it early.
+     */
     boolean run(Runnable betweenSteps) {
-        turn.acquireUninterruptibly();
+        runPermit.acquireUninterruptibly();
         try {
-            long sinceCheckpoint = 0;
+            long pagesSinceCheckpoint = 0;
             int idlePasses = 0;
-            long smallest = Long.MAX_VALUE;
+            long smallestBytes = Long.MAX_VALUE;
             if (!isStopped) {
                 backend.flush();
             }
@@ -57,39 +65,40 @@ final class OnlineDefragmentation {
                 shrink.search(); // takes long in a large file, so flushes must not wait for it
                 OnlineShrink.Step step =
                         backend.flusher().rearrange(() -> shrink.step(PAGES_PER_STEP));
-                sinceCheckpoint += step.movedPages();
+                pagesSinceCheckpoint += step.movedPages();
+                // Write some moved pages to the device now, so that the checkpoint has less to do.
                 var _ = backend.flusher().writeBehind();
                 betweenSteps.run();
-                Paced.betweenSteps();
+                Paced.betweenSteps(); // may pause, so that other threads get the core
                 if (step.endsPass()) {
                     long size = backend.sizeBytes();
-                    idlePasses = size < smallest ? 0 : idlePasses + 1;
-                    smallest = Math.min(smallest, size);
+                    idlePasses = size < smallestBytes ? 0 : idlePasses + 1;
+                    smallestBytes = Math.min(smallestBytes, size);
                 }
-                if (step.endsPass() || sinceCheckpoint >= PAGES_PER_CHECKPOINT) {
-                    // An empty transaction: a checkpoint without a new one would write no meta
-                    // page.
+                if (step.endsPass() || pagesSinceCheckpoint >= PAGES_PER_CHECKPOINT) {
+                    // Commit an empty transaction, because a checkpoint only writes a meta page
+                    // after a new transaction.
                     backend.rewriteRevisions(_ -> {});
                     backend.flusher().checkpoint();
-                    sinceCheckpoint = 0;
+                    pagesSinceCheckpoint = 0;
                 }
             }
             // The steps may have freed much more than they truncated.
-            boolean isCut = true;
-            while (isCut && !isStopped) {
-                isCut = shrink.truncate();
+            boolean hasTruncated = true;
+            while (hasTruncated && !isStopped) {
+                hasTruncated = shrink.truncate();
                 betweenSteps.run();
             }
             return !isStopped;
         } finally {
-            turn.release();
+            runPermit.release();
         }
     }
 
     /** Makes {@link #run} end after its current step, and waits for that. */
     void stop() {
         isStopped = true;
-        turn.acquireUninterruptibly();
-        turn.release();
+        runPermit.acquireUninterruptibly();
+        runPermit.release();
     }
 }

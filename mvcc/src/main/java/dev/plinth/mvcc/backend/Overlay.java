@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds the changes to the {@link SmallBuckets}, which are all buckets but {@code key}, that are
- * not in the page store yet. Guarded by the apply lock.
+ * not in the database file yet. The backend's apply lock guards it.
  */
 final class Overlay {
     /** Marks a deleted key; compared by identity. */
@@ -35,7 +35,9 @@ final class Overlay {
         return changes;
     }
 
-    /** Applies the changes of a bucket to its content. */
+    /**
+     * Updates {@code content}, a map of the bucket's older pairs, with the changes of that bucket.
+     */
     void applyTo(SchemaBucket bucket, Map<byte[], byte[]> content) {
         NavigableMap<byte[], byte[]> map = changes.get(bucket);
         if (map != null) {
@@ -54,6 +56,7 @@ final class Overlay {
         return value == DELETED;
     }
 
+    /** Number of puts and deletions so far, including repeated ones of the same key. */
     int operations() {
         return operations;
     }

@@ -9,7 +9,10 @@ public interface Paced {
     /** Pauses if other threads need the core. */
     void giveWay();
 
-    /** Call this often during such work, while no writer waits for it. */
+    /**
+     * Lets the current thread pause, if it implements this interface. Call this often during long
+     * background work, but not while holding a lock that a writer needs.
+     */
     static void betweenSteps() {
         if (Thread.currentThread() instanceof Paced thread) {
             thread.giveWay();

@@ -20,7 +20,11 @@ import org.jspecify.annotations.Nullable;
 final class SmallBuckets {
     private final Epochs epochs;
     private final Generations generations;
+
+    /** The changes since the last {@link #seal}. */
     private Overlay overlay = new Overlay();
+
+    /** The older changes that a flush is writing; null if there are none. */
     private volatile @Nullable Overlay flushing;
 
     SmallBuckets(Epochs epochs, Generations generations) {
@@ -38,7 +42,7 @@ final class SmallBuckets {
         if (changed != null) {
             return Overlay.isDeleted(changed) ? null : changed;
         }
-        int ticket = epochs.pin();
+        int ticket = epochs.pin(); // keeps the generation open while we read it
         try {
             UsedPages used = new UsedPages();
             Cursor cursor = generations.newest().bucket(bucket).cursor(used);
@@ -46,7 +50,7 @@ final class SmallBuckets {
                     cursor.seek(key) && Arrays.equals(cursor.keyBytes(), key)
                             ? valueAt(cursor)
                             : null;
-            used.recheck();
+            used.recheck(); // throws if a page that we have read is damaged
             return value;
         } finally {
             epochs.unpin(ticket);
@@ -105,7 +109,10 @@ final class SmallBuckets {
         return sealed;
     }
 
-    /** The sealed changes are now in the newest generation. Called by the flushing thread. */
+    /**
+     * Forgets the sealed changes. The flushing thread calls this once they are in the newest
+     * generation.
+     */
     void flushed() {
         flushing = null;
     }

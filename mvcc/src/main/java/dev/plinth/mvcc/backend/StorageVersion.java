@@ -7,8 +7,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The schema version of a database file. Files of 3.5 do not store it; later versions do, in {@link
- * MetaKeys#storageVersion}. That is the only difference between them.
+ * The schema version of a database file. Files of etcd 3.5 do not store it; later versions do, in
+ * {@link MetaKeys#storageVersion}. That is the only difference between them.
  *
  * @param major 3
  * @param minor 5, 6 or 7
@@ -28,8 +28,8 @@ public record StorageVersion(int major, int minor) implements Comparable<Storage
     }
 
     /**
-     * Determines the version of a database. If it is not stored or not readable, a stored term
-     * means 3.5; otherwise the version is unknown.
+     * Determines the version of a database. If it is not stored or not readable, the version is 3.5
+     * if the file has a raft term, which etcd stores since 3.5. Otherwise it is unknown.
      */
     public static Optional<StorageVersion> detect(Backend backend) {
         byte[] mark = backend.get(SchemaBucket.META, MetaKeys.storageVersion());
@@ -46,11 +46,12 @@ public record StorageVersion(int major, int minor) implements Comparable<Storage
     }
 
     /**
-     * Migrates a database to another version, in a single page-store transaction. Apply thread.
+     * Migrates a database to another version, which only changes the stored version. Call this on
+     * the thread that applies log entries.
      *
      * @param newestInLog the lowest version that can read all entries in the log
      * @throws MigrationException if the current version is unknown, the target is not supported, or
-     *     it cannot read all entries in the log
+     *     a downgrade's target cannot read all entries in the log
      */
     public static void migrate(Backend backend, StorageVersion target, StorageVersion newestInLog)
             throws MigrationException {
@@ -74,7 +75,7 @@ public record StorageVersion(int major, int minor) implements Comparable<Storage
                                     + " (%s) is lower than the version (%s) detected from WAL logs")
                             .formatted(target, newestInLog));
         }
-        backend.beginMaintenance();
+        backend.beginMaintenance(); // takes the lock that changes of the backend need
         try {
             if (target.equals(V3_5)) {
                 backend.delete(SchemaBucket.META, MetaKeys.storageVersion());

@@ -15,6 +15,8 @@ public final class Changes {
     /** Arrays for more changes than this are not kept for the next transaction. */
     static final int KEPT_MAX = 1024;
 
+    // For each change: its key (null if it must be parsed from the pair), its segment of the write
+    // buffer, its entry there, whether it is a deletion, and the key's create revision.
     private byte[] @Nullable [] keys = new byte[8][];
     private RevisionSegment[] segments = new RevisionSegment[8];
     private int[] entries = new int[8];
@@ -26,6 +28,10 @@ public final class Changes {
     /** Set instead of the arrays, for a transaction that has spilled. */
     private @Nullable RevisionBuffer buffer;
 
+    /**
+     * The revision of the transaction that has spilled. The position of a change in this list is
+     * its sub-revision.
+     */
     private long main;
 
     /** Removes all changes. Afterwards, this object keeps no key and no segment in memory. */
@@ -47,7 +53,8 @@ public final class Changes {
         if (count == keys.length) {
             resize(count + count / 2);
         }
-        // The keys of a large delete would take as much memory as its tombstones.
+        // Do not keep the keys of a large delete, which would double its memory. They are parsed
+        // from the buffer when needed.
         keys[count] = tombstone && count >= KEPT_MAX ? null : key;
         segments[count] = segment;
         entries[count] = entry;
@@ -71,6 +78,10 @@ public final class Changes {
         count++;
     }
 
+    /**
+     * The segment with change {@code i}. After a spill, that is the last one which begins at or
+     * before the change.
+     */
     private RevisionSegment segment(int i) {
         if (buffer == null) {
             return segments[i];
@@ -129,11 +140,12 @@ public final class Changes {
         return segment.isTombstone(entry(segment, i));
     }
 
+    /** The create revision of the key of change {@code i}; 0 for a deletion. */
     public long create(int i) {
         return buffer == null ? creates[i] : parse(i).create();
     }
 
-    /** Copies the encoded pair, {@link #length} bytes. */
+    /** Copies the encoded pair of change {@code i}, which has {@link #length} bytes. */
     public void copyTo(int i, byte[] target, int at) {
         RevisionSegment segment = segment(i);
         segment.copyTo(entry(segment, i), MemorySegment.ofArray(target), at);

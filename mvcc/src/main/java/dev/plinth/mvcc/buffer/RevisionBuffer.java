@@ -10,25 +10,38 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The write buffer of bucket {@code key}: applied revisions that are not in the page store yet. It
- * is a list of {@linkplain RevisionSegment segments}, each with consecutive revisions.
+ * The write buffer of bucket {@code key}: applied revisions that are not in the page store (the
+ * database file) yet. It is a list of {@linkplain RevisionSegment segments}, each with consecutive
+ * entries. An entry is one change, identified by {@code main}, the revision of its transaction, and
+ * {@code sub}, its number within that.
  *
- * <p>The apply thread appends. The committer takes sealed segments and drops them once the page
- * store has them. Both change the list of segments while holding this object's monitor for a few
- * instructions. Readers get the list as an immutable array.
+ * <p>The apply thread appends. For a flush, the committer <em>seals</em> the segments, so that they
+ * get no more entries, and drops them once the page store has them. Both change the list of
+ * segments while holding this object's monitor for a few instructions. Readers get the list as an
+ * immutable array.
  *
  * <p>After {@link #spillTo}, a transaction that outgrows a limit <em>spills</em> to a scratch file:
  * one {@link SpilledSegment} replaces the segments that it has opened. Nobody has sealed those,
- * because a transaction holds the apply lock. A reader with an older list just keeps them on the
- * heap.
+ * because a transaction holds the apply lock. A reader that has loaded the list before can still
+ * use the replaced segments.
  */
 public final class RevisionBuffer {
     private static final RevisionSegment[] NONE = {};
+
+    /**
+     * A segment without any room. It stands for "no open segment", so that the next append opens
+     * one.
+     */
     private static final RevisionSegment NO_ROOM = new RevisionSegment(0, 0, 0, 0);
+
     private static final int ENTRIES_MIN = 16;
     private static final int DATA_BYTES_MIN = 2 << 10;
 
-    /** For a shorter value, joining it for a reader costs more than sharing saves. */
+    /**
+     * A value is <em>shared</em> if the buffer refers to the caller's array instead of copying it.
+     * A reader must then join it with the rest of its pair. Below this length, that costs more than
+     * sharing saves.
+     */
     private static final int SHARED_BYTES_MIN = 1 << 10;
 
     private static final VarHandle APPENDED;
@@ -48,9 +61,9 @@ public final class RevisionBuffer {
     /** The segment that gets the next entries, if it has room. */
     private RevisionSegment open = NO_ROOM;
 
-    // What the last closed segment has got.
-    private int usedBytes;
-    private int usedEntries;
+    // How much of the last closed segment was used. This decides the next segment's size.
+    private int lastSegmentBytes;
+    private int lastSegmentEntries;
 
     // Each of these has a single writer: the apply thread or the committer.
     private volatile long appendedBytes;
@@ -61,20 +74,26 @@ public final class RevisionBuffer {
     private volatile @Nullable ScratchSpace scratch;
     private int spillBytes = Integer.MAX_VALUE;
 
-    /** The last transaction that has spilled. */
+    /** The revision of the last transaction that has spilled. */
     private long spilledMain = -1;
 
-    /** The part of {@link #bufferedBytes} that is in scratch files. Written with the monitor. */
+    /**
+     * The part of {@link #bufferedBytes} that is in scratch files. Written with this object's
+     * monitor held.
+     */
     private volatile long spilledBytes;
 
-    /** Makes transactions spill when their segments take so many bytes. Call this once, first. */
+    /**
+     * Makes a transaction spill each time its segments on the heap take {@code bytes}. Call this
+     * once, before the first append.
+     */
     public void spillTo(Disk disk, Path path, int bytes, Epochs epochs) {
         spillBytes = bytes;
         scratch = new ScratchSpace(disk, path, epochs);
     }
 
     /**
-     * Makes room for the next revision.
+     * Appends an entry, and leaves room for its encoded pair of {@code bytes} bytes.
      *
      * @return the array in which the caller must write the encoded pair at {@link #lastOffset}
      * @throws dev.plinth.pagestore.error.DatabaseException.Failed if it cannot spill
@@ -91,6 +110,10 @@ public final class RevisionBuffer {
         return open.data();
     }
 
+    /**
+     * Moves the heap segments that transaction {@code main} has opened to a scratch file, if they
+     * have reached the limit.
+     */
     private void spillIfLarge(long main) {
         ScratchSpace space = scratch;
         if (space == null) {
@@ -128,15 +151,18 @@ public final class RevisionBuffer {
         return spilledMain == main;
     }
 
-    /** Whether a value is worth sharing: it is long, and keeps little else in memory. */
+    /**
+     * Whether a value is worth sharing: it is long, and fills at least three quarters of its array,
+     * which stays in memory as a whole.
+     */
     public static boolean isWorthSharing(byte[] array, int length) {
         return length >= SHARED_BYTES_MIN && length >= array.length - array.length / 4;
     }
 
     /**
-     * Gives the last appended entry its value, which stays in its array.
+     * Gives the last appended entry its value, which stays in the caller's array.
      *
-     * @param gap where the value belongs among the bytes that the caller has written
+     * @param gap the offset in {@link #lastData} at which the value would stand within its pair
      */
     public void share(int gap, byte[] array, int offset, int length) {
         open.share(gap, array, offset, length);
@@ -146,22 +172,24 @@ public final class RevisionBuffer {
     /**
      * Chooses the size of the next segment. It has room for twice what the previous one got, so
      * that a light load does not zero memory that it never uses. A long pair gets a segment of its
-     * own size, because the rest might not hold another one. After a segment with the most entries,
-     * the next one has little more than that one used. The tombstones of a large delete would
-     * otherwise take twice their size.
+     * own size, because the rest might not hold another one. If the previous segment ran out of
+     * entries at their maximum number, the next one gets only a sixteenth more bytes than that one
+     * used. The tombstones of a large delete would otherwise take twice their size.
      */
     private int segmentBytes(int firstPairBytes) {
         if (firstPairBytes > Math.min(RevisionSegment.DATA_BYTES, spillBytes) / 4) {
             return firstPairBytes;
         }
         long wanted =
-                usedEntries == RevisionSegment.ENTRIES ? usedBytes * 17L / 16 : 2L * usedBytes;
+                lastSegmentEntries == RevisionSegment.ENTRIES
+                        ? lastSegmentBytes * 17L / 16
+                        : 2L * lastSegmentBytes;
         return Math.clamp(
                 wanted, Math.max(firstPairBytes, DATA_BYTES_MIN), RevisionSegment.DATA_BYTES);
     }
 
     private int segmentEntries() {
-        return Math.clamp(2L * usedEntries, ENTRIES_MIN, RevisionSegment.ENTRIES);
+        return Math.clamp(2L * lastSegmentEntries, ENTRIES_MIN, RevisionSegment.ENTRIES);
     }
 
     /** Index of the last appended entry in its segment. */
@@ -215,8 +243,8 @@ public final class RevisionBuffer {
      */
     private void closeSegment() {
         if (open.entries() > 0) {
-            usedBytes = open.dataBytes();
-            usedEntries = open.entries();
+            lastSegmentBytes = open.dataBytes();
+            lastSegmentEntries = open.entries();
             open = NO_ROOM;
         }
     }
@@ -247,7 +275,10 @@ public final class RevisionBuffer {
         return before;
     }
 
-    /** Closes the files of dropped segments. Returns whether a reader still needs one. */
+    /**
+     * Closes the scratch files of dropped segments, unless they still have readers. Returns whether
+     * such a file is left.
+     */
     public boolean closeUnreadFiles() {
         ScratchSpace space = scratch;
         return space != null && space.closeUnread();

@@ -9,15 +9,17 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One part of the write buffer ({@link RevisionBuffer}): a series of consecutive revisions with
- * their encoded key-value pairs. Lookup is by array index: {@code main - firstMain} gives the first
- * entry of a main revision, and the sub-revision gives the entry.
+ * One part of the write buffer ({@link RevisionBuffer}): a series of consecutive changes, its
+ * <em>entries</em>, with their encoded key-value pairs. A change has a <em>main</em> revision,
+ * which is that of its transaction, and a <em>sub</em>-revision, its number within the transaction.
+ * Lookup needs no search: {@code entryOfMain[main - firstMain]} is the first entry of a main
+ * revision, and the sub-revision counts from there.
  *
  * <p>The apply thread writes to it in place. Others only read up to the revision that was published
- * to them, so plain memory accesses are sufficient, except for the two counters: the apply thread
- * changes them while others look for the end of a published revision. It is full when it runs out
- * of either entries or bytes, and never grows. Its own data takes up to {@value #DATA_BYTES} bytes,
- * unless it is a single long pair.
+ * to them, so plain memory accesses are sufficient, except for the counters {@code entries} and
+ * {@code mains}: the apply thread changes them while others look for the end of a published
+ * revision. A segment is full when it runs out of either entries or bytes, and never grows. Its own
+ * data takes up to {@value #DATA_BYTES} bytes, unless it is a single long pair.
  *
  * <p>A value may be <em>shared</em>: it stays in the array in which it came, and the segment has
  * only the fields around it. A flush copies the pieces straight into the page. The first reader
@@ -29,7 +31,8 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
 
     private static final VarHandle ENTRY_COUNT;
     private static final VarHandle MAIN_COUNT;
-    private static final VarHandle OUTSIDE = MethodHandles.arrayElementVarHandle(Object[].class);
+    private static final VarHandle OUTSIDE_ELEMENT =
+            MethodHandles.arrayElementVarHandle(Object[].class);
 
     static {
         try {
@@ -46,12 +49,15 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
     private final byte[] data;
     private final MemorySegment memory;
     private final int[] entryOfMain;
+
+    /** Where each entry begins in {@link #data}. The element after the last entry marks its end. */
     private final int[] offsets;
+
     private final boolean[] tombstones;
 
     /**
-     * The shared values, by entry. The fields are final, so the reader of an earlier entry may see
-     * this object while it is new.
+     * The shared values, by entry. The reader of an earlier entry may see this object without
+     * synchronization. That is safe, because its fields are final.
      *
      * @param outside the value's array, or later the joined pair as a memory segment
      * @param offsets where the value is in its array
@@ -66,11 +72,17 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
 
     private static final Shared NOTHING_SHARED = new Shared(ENTRIES);
 
-    /** Made with the first shared value, because it would be larger than most tombstones. */
+    /**
+     * Null until the first shared value, because these arrays take more bytes per entry than most
+     * tombstones do.
+     */
     private @Nullable Shared shared;
 
     private int entries;
+
+    /** Number of main revisions that have entries here. */
     private int mains;
+
     private long sharedBytes;
 
     RevisionSegment(long firstMain, int firstSub, int dataBytes, int entriesMax) {
@@ -117,14 +129,15 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
 
     /** Appends an entry. The caller must write its data to {@link #data} at the returned offset. */
     int append(long main, boolean tombstone, int bytes) {
-        if (main - firstMain == mains) {
+        if (main - firstMain == mains) { // the first entry of this main revision
             entryOfMain[mains] = entries;
             MAIN_COUNT.setRelease(this, mains + 1);
         }
         int at = offsets[entries];
         tombstones[entries] = tombstone;
         offsets[entries + 1] = at + bytes;
-        // Last, so that whoever counts this entry also sees where its main revision starts.
+        // Increase the count last, so that whoever counts this entry also sees where its main
+        // revision starts.
         ENTRY_COUNT.setRelease(this, entries + 1);
         return at;
     }
@@ -150,16 +163,21 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
         if (values.lengths[entry] == 0) {
             return memory;
         }
-        if ((Object) OUTSIDE.getAcquire(values.outside, entry) instanceof MemorySegment joined) {
+        if ((Object) OUTSIDE_ELEMENT.getAcquire(values.outside, entry)
+                instanceof MemorySegment joined) {
             return joined;
         }
         // If several readers get here, each makes the same bytes.
         MemorySegment joined = MemorySegment.ofArray(new byte[length(entry)]);
         copyTo(entry, joined, 0);
-        OUTSIDE.setRelease(values.outside, entry, (Object) joined);
+        OUTSIDE_ELEMENT.setRelease(values.outside, entry, (Object) joined);
         return joined;
     }
 
+    /**
+     * Where an entry's pair begins in the result of {@code memory(entry)}. A joined pair has memory
+     * of its own, and begins at 0.
+     */
     public int offset(int entry) {
         return shared().lengths[entry] == 0 ? offsets[entry] : 0;
     }
@@ -178,7 +196,7 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
             copy(data, start, target, offset, length(entry));
             return;
         }
-        Object held = OUTSIDE.getAcquire(values.outside, entry);
+        Object held = OUTSIDE_ELEMENT.getAcquire(values.outside, entry);
         if (held instanceof byte[] array) {
             int gap = values.gaps[entry];
             long valueAt = offset + gap - start;
@@ -200,10 +218,12 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
 
     /** Number of entries with a main revision of at most {@code main}. */
     public int entriesUpTo(long main) {
-        // Entries first: if the next revision begins meanwhile, we either see its start in the
+        // Read the number of entries first. If the next revision begins meanwhile, we either see
+        // its start in the
         // second counter or none of its entries in the first one.
         int entriesSeen = (int) ENTRY_COUNT.getAcquire(this);
         int mainsSeen = (int) MAIN_COUNT.getAcquire(this);
+        // The result is the position at which the next main revision begins.
         long index = main - firstMain + 1;
         return index <= 0 ? 0 : index >= mainsSeen ? entriesSeen : entryOfMain[(int) index];
     }
@@ -213,11 +233,15 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
         return entriesUpTo(main - 1);
     }
 
+    /** The main revision of an entry. */
     public long main(int entry) {
         int found = Arrays.binarySearch(entryOfMain, 0, (int) MAIN_COUNT.getAcquire(this), entry);
+        // If the entry is not the first of its revision, -found - 2 is the element before the
+        // insertion point.
         return firstMain + (found >= 0 ? found : -found - 2);
     }
 
+    /** The sub-revision of an entry, given its main revision. */
     public int sub(int entry, long main) {
         int index = (int) (main - firstMain);
         return entry - entryOfMain[index] + (index == 0 ? firstSub : 0);
@@ -230,6 +254,8 @@ public sealed class RevisionSegment implements ValueSource permits SpilledSegmen
 
     /** Size of the segment's own arrays, used or not. */
     public int capacityBytes() {
+        // A tombstone flag, and an element in two arrays of ints, or in four more with shared
+        // values.
         int perEntry = 1 + (shared == null ? 2 : 6) * Integer.BYTES;
         return data.length + tombstones.length * perEntry;
     }

@@ -14,8 +14,11 @@ import java.util.List;
 /**
  * A temporary file without a name. It holds the changes of transactions that are too large for the
  * heap ({@link SpilledSegment}), until a flush has moved them to the database. It is never synced,
- * because the log has the entries that made them. Each mapping is at least twice as long as the
- * previous one, so a file of a terabyte has about twenty. {@link ScratchSpace} guards it.
+ * because the write-ahead log already has these transactions.
+ *
+ * <p>The file is read through memory mappings. When it outgrows the last one, it gets another that
+ * is at least twice as long, and the earlier ones stay valid. So a file of a terabyte has about
+ * twenty. The lock of {@link ScratchSpace} guards this class.
  */
 final class ScratchFile {
     private final DiskFile file;
@@ -52,14 +55,17 @@ final class ScratchFile {
         return file.path();
     }
 
-    /** Writes native memory. Returns the same bytes in a mapping, valid until {@link #close}. */
+    /**
+     * Appends {@code bytes}, which must be in native memory. Returns the same bytes in a mapping of
+     * the file, valid until {@link #close}.
+     */
     MemorySegment append(MemorySegment bytes) {
         long start = sizeBytes;
         long end = start + bytes.byteSize();
         try {
             file.pwrite(bytes, start);
             if (mappings.isEmpty() || mappings.getLast().segment().byteSize() < end) {
-                mappings.add(file.map(0, 2 * end, false));
+                mappings.add(file.map(0, 2 * end, /* populate= */ false));
             }
         } catch (IOException e) {
             throw new DatabaseException.Failed(path(), "write", e);
@@ -68,12 +74,13 @@ final class ScratchFile {
         return mappings.getLast().segment().asSlice(start, end - start);
     }
 
-    /** Closes the descriptor. The mappings keep the file. */
+    /** Closes the file descriptor. The content stays readable through the mappings. */
     void endWriting() {
         try {
             file.close();
         } catch (IOException _) {
-            // If a write was lost, the checksum of its segment tells.
+            // If a write was lost, the flush finds out, because it verifies the checksum of each
+            // segment.
         }
     }
 

@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Creates and closes the {@link ScratchFile}s to which a write buffer moves transactions that are
- * too large for the heap. A file is written until a flush seals the buffer, so at most one has a
- * descriptor. It is closed when a flush has dropped its segments and their last reader has gone.
- * Any thread.
+ * too large for the heap. A file is written until the next flush to the database begins, so at most
+ * one has an open descriptor. A file is closed when that flush has dropped its segments from the
+ * buffer and their last reader has gone. Any thread may use this class.
  */
 final class ScratchSpace {
     private static final long IN_USE = Long.MAX_VALUE;
@@ -21,9 +21,13 @@ final class ScratchSpace {
     private final Path path;
     private final Epochs epochs;
 
-    /** For each file, the epoch from which readers cannot reach it. */
+    /**
+     * Maps each file to the epoch ({@link Epochs}) from which new readers cannot reach it, or to
+     * {@link #IN_USE} while the buffer has its segments.
+     */
     private final Map<ScratchFile, Long> files = new HashMap<>();
 
+    /** The file that gets the next segments; null if the next write must create one. */
     private @Nullable ScratchFile written;
 
     ScratchSpace(Disk disk, Path path, Epochs epochs) {
@@ -32,6 +36,7 @@ final class ScratchSpace {
         this.epochs = epochs;
     }
 
+    /** Writes segments to the current file, and returns the one segment that replaces them. */
     synchronized SpilledSegment write(List<RevisionSegment> parts) {
         ScratchFile file = written;
         if (file == null) {
@@ -53,7 +58,10 @@ final class ScratchSpace {
         }
     }
 
-    /** Call this after the buffer has published a list without the file's segments. */
+    /**
+     * Allows a file to be closed once its present readers are gone. Call this after the buffer has
+     * dropped the file's segments.
+     */
     synchronized void retire(ScratchFile file) {
         files.replace(file, IN_USE, epochs.advance());
     }

@@ -11,11 +11,12 @@ import java.util.List;
 /**
  * A segment of the write buffer that was moved to a {@link ScratchFile}, because its transaction is
  * too large for the heap. It has consecutive changes of that one transaction. The heap that it
- * takes does not depend on their number. Immutable. Readers must keep an epoch pinned, as for the
- * page store.
+ * takes does not depend on their number. Immutable. Readers must keep an epoch pinned, which keeps
+ * the file from being closed.
  *
- * <p>The file has the offset of each pair and of the end, then a byte per entry that marks a
- * tombstone, then the pairs.
+ * <p>The segment's <em>image</em> in the file has three parts: an int for the offset of each
+ * encoded pair and one for the end of the last, a byte per entry that says whether it is a
+ * tombstone, and the pairs.
  */
 public final class SpilledSegment extends RevisionSegment {
     private static final ValueLayout.OfInt OFFSET = ValueLayout.JAVA_INT_UNALIGNED;
@@ -28,7 +29,7 @@ public final class SpilledSegment extends RevisionSegment {
 
     private SpilledSegment(
             RevisionSegment first, ScratchFile file, MemorySegment image, int count, long bytes) {
-        super(first.firstMain, first.firstSub, 0, 0);
+        super(first.firstMain, first.firstSub, /* dataBytes= */ 0, /* entriesMax= */ 0);
         this.file = file;
         this.checksum = checksum(image);
         this.mapped = file.append(image);
@@ -36,7 +37,10 @@ public final class SpilledSegment extends RevisionSegment {
         this.countedBytes = bytes;
     }
 
-    /** Joins closed segments that have nothing but changes of the same transaction. */
+    /**
+     * Appends closed segments to {@code file} as one segment. They must contain only changes of the
+     * same transaction.
+     */
     static SpilledSegment of(List<RevisionSegment> parts, ScratchFile file) {
         int count = 0;
         long pairBytes = 0;
@@ -49,8 +53,9 @@ public final class SpilledSegment extends RevisionSegment {
             }
         }
         try (Arena arena = Arena.ofConfined()) {
-            int at = Math.toIntExact(markOffset(count, count));
-            // The offsets are ints.
+            // The pairs begin after the last flag.
+            int at = Math.toIntExact(tombstoneFlagOffset(count, count));
+            // The size must fit into an int, because the offsets are ints.
             int imageBytes = Math.toIntExact(at + pairBytes);
             MemorySegment image = arena.allocate(imageBytes);
             int index = 0;
@@ -59,7 +64,7 @@ public final class SpilledSegment extends RevisionSegment {
                     image.setAtIndex(OFFSET, index, at);
                     image.set(
                             ValueLayout.JAVA_BOOLEAN,
-                            markOffset(count, index),
+                            tombstoneFlagOffset(count, index),
                             part.isTombstone(entry));
                     part.copyTo(entry, image, at);
                     at += part.length(entry);
@@ -70,7 +75,7 @@ public final class SpilledSegment extends RevisionSegment {
         }
     }
 
-    private static long markOffset(int count, int entry) {
+    private static long tombstoneFlagOffset(int count, int entry) {
         return (count + 1L) * Integer.BYTES + entry;
     }
 
@@ -127,7 +132,7 @@ public final class SpilledSegment extends RevisionSegment {
 
     @Override
     public boolean isTombstone(int entry) {
-        return mapped.get(ValueLayout.JAVA_BOOLEAN, markOffset(count, entry));
+        return mapped.get(ValueLayout.JAVA_BOOLEAN, tombstoneFlagOffset(count, entry));
     }
 
     @Override
@@ -145,7 +150,10 @@ public final class SpilledSegment extends RevisionSegment {
         return firstSub + entry;
     }
 
-    /** The same as for the segments that this one has replaced. */
+    /**
+     * The total size that the replaced segments reported, so that the buffer's count of bytes stays
+     * right.
+     */
     @Override
     public long bytes() {
         return countedBytes;

@@ -16,10 +16,12 @@ public final class Bytes {
 
     private Bytes() {}
 
+    /** Reads eight bytes as a big-endian number. */
     public static long getLong(byte[] bytes, int at) {
         return (long) ARRAY_LONG.get(bytes, at);
     }
 
+    /** Writes a number as eight bytes, big-endian. */
     public static void putLong(byte[] bytes, int at, long value) {
         ARRAY_LONG.set(bytes, at, value);
     }
@@ -33,6 +35,7 @@ public final class Bytes {
 
     /** Encoded size of a protobuf varint: one byte for every 7 significant bits, at least one. */
     public static int varintSize(long value) {
+        // 70 is 64 bits, plus 6 to round the division up.
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;
     }
 

@@ -3,7 +3,10 @@ package dev.plinth.mvcc.codec;
 import java.lang.foreign.MemorySegment;
 import java.util.zip.CRC32C;
 
-/** CRC-32C of memory segments. Uses a single buffer, so it allocates nothing per entry. */
+/**
+ * Computes a CRC-32C over a series of memory segments. It copies their bytes into one reusable
+ * buffer, so an update allocates nothing.
+ */
 public final class Crc32c {
     private final CRC32C crc = new CRC32C();
     private final byte[] buffer = new byte[64 << 10];

@@ -4,29 +4,36 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 
 /**
- * Writes mvccpb.Event: 1 type (PUT 0, DELETE 1), 2 kv, 3 prev_kv.
+ * Encodes watch events as the protobuf message {@code mvccpb.Event}. Its fields are 1: type (0 for
+ * PUT, 1 for DELETE), 2: kv, and 3: prev_kv. A PUT has no type field, because protobuf omits zeros.
  *
  * <p>For a put, kv is the stored pair. For a deletion, it is the key and the revision of the
  * deletion.
  */
 public final class EventEncoder {
+    // Protobuf tags: the field number times 8, plus 2 for a field with a length.
     private static final int KV = 0x12;
     private static final int PREV_KV = 0x1A;
 
-    /** Field 11 of etcdserverpb.WatchResponse. */
+    /** The tag of {@code events}, field 11 of etcdserverpb.WatchResponse. */
     private static final int EVENT_OF_RESPONSE = 0x5A;
 
+    /** The type field of a deletion: its tag and its value. */
     private static final byte[] DELETE = {0x08, 0x01};
 
     private EventEncoder() {}
 
+    /** Encodes the event of a put, whose encoded pair is at offset {@code at} of {@code source}. */
     public static byte[] put(MemorySegment source, long at, int length) {
         byte[] event = putWithRoom(length);
         MemorySegment.copy(source, Bytes.BYTE, at, event, event.length - length, length);
         return event;
     }
 
-    /** A put whose last {@code length} bytes the caller must fill with the pair. */
+    /**
+     * Encodes the event of a put, except for its last {@code length} bytes, which the caller must
+     * fill with the pair.
+     */
     public static byte[] putWithRoom(int length) {
         byte[] event = new byte[1 + Bytes.varintSize(length) + length];
         event[0] = KV;
@@ -35,7 +42,8 @@ public final class EventEncoder {
     }
 
     public static byte[] delete(byte[] key, long revision) {
-        byte[] pair = KeyValueEncoder.keyOnly(key, 0, revision, 0);
+        byte[] pair = KeyValueEncoder.keyOnly(key, /* create= */ 0, revision, /* version= */ 0);
+        // The type field, then the tag, length and content of kv.
         byte[] event = new byte[2 + 1 + Bytes.varintSize(pair.length) + pair.length];
         System.arraycopy(DELETE, 0, event, 0, 2);
         event[2] = KV;
@@ -66,7 +74,10 @@ public final class EventEncoder {
         return 1 + Bytes.varintSize(length) + length;
     }
 
-    /** Adds the previous pair, which this event replaced or deleted. */
+    /**
+     * Returns a copy of the event with prev_kv, the pair that it replaced or deleted. That pair is
+     * at offset {@code at} of {@code source}.
+     */
     public static byte[] withPrevious(byte[] event, MemorySegment source, long at, int length) {
         int from = event.length;
         byte[] result = new byte[from + previousSize(length)];

@@ -9,6 +9,7 @@ package dev.plinth.mvcc.codec;
  * </pre>
  */
 public final class KeyValueEncoder {
+    // Protobuf tags: the field number times 8, plus 2 for bytes or 0 for a number.
     private static final int KEY = 0x0A;
     private static final int CREATE = 0x10;
     private static final int MOD = 0x18;
@@ -80,6 +81,7 @@ public final class KeyValueEncoder {
         position = putNumber(target, position, CREATE, create);
         position = putNumber(target, position, MOD, mod);
         position = putNumber(target, position, VERSION, version);
+        // The value's tag and length are encoded like a number field, and omitted for length 0.
         return putNumber(target, position, VALUE, valueLength);
     }
 
@@ -88,16 +90,16 @@ public final class KeyValueEncoder {
         return putNumber(target, at, LEASE, lease);
     }
 
-    /** A pair without its value and lease, for a keys-only range. */
+    /** Encodes a pair without its value and lease, for a keys-only range. */
     public static byte[] keyOnly(byte[] key, long create, long mod, long version) {
-        byte[] target = new byte[size(key, create, mod, version, Bytes.EMPTY, 0)];
-        write(target, 0, key, create, mod, version, Bytes.EMPTY, 0);
+        byte[] target = new byte[size(key, create, mod, version, Bytes.EMPTY, /* lease= */ 0)];
+        write(target, /* at= */ 0, key, create, mod, version, Bytes.EMPTY, /* lease= */ 0);
         return target;
     }
 
-    /** The stored value for a deletion: just the key. */
+    /** Encodes the pair that the database stores for a deletion, which has only the key. */
     public static byte[] tombstone(byte[] key) {
-        return keyOnly(key, 0, 0, 0);
+        return keyOnly(key, /* create= */ 0, /* mod= */ 0, /* version= */ 0);
     }
 
     private static int bytesSize(int length) {

@@ -2,7 +2,10 @@ package dev.plinth.mvcc.codec;
 
 import java.lang.foreign.MemorySegment;
 
-/** Reads an encoded mvccpb.KeyValue in place. Reusable without allocation; one thread. */
+/**
+ * Reads an encoded mvccpb.KeyValue in place. One thread can reuse it for many messages, without
+ * allocation.
+ */
 public final class KeyValueView {
     private final ProtoReader reader = new ProtoReader();
     private MemorySegment segment = MemorySegment.NULL;
@@ -19,7 +22,7 @@ public final class KeyValueView {
     public KeyValueView() {}
 
     /**
-     * Parses a message.
+     * Parses a message, and returns this view, which then shows it.
      *
      * @throws dev.plinth.mvcc.error.StoreCorruptedException if it is invalid
      */
@@ -29,6 +32,7 @@ public final class KeyValueView {
         keyLength = valueLength = 0;
         create = mod = version = lease = 0;
         reader.wrap(message, offset, length);
+        // The numbers are those of the fields in mvccpb.KeyValue. bytes() reads only a length.
         while (reader.next()) {
             if (reader.is(1, ProtoReader.BYTES)) {
                 keyLength = reader.bytes();

@@ -9,6 +9,7 @@ import java.util.Locale;
  * allocation.
  */
 public final class ProtoReader {
+    // Protobuf's wire types.
     public static final int VARINT = 0;
     public static final int FIXED64 = 1;
     public static final int BYTES = 2;
@@ -18,6 +19,11 @@ public final class ProtoReader {
     private long start;
     private long position;
     private long end;
+
+    /**
+     * The current field's tag: the wire type in the lowest three bits, and the field number above
+     * them.
+     */
     private int tag;
 
     /** Creates a reader without a message; {@link #wrap} sets one. */
@@ -69,8 +75,8 @@ public final class ProtoReader {
     }
 
     /**
-     * Enters a length-delimited field. Returns its length; the current position is its start. The
-     * caller must {@link #advance} over the content.
+     * Reads only the length of a length-delimited field, and returns it. {@link #position()} is
+     * then the start of its content. The caller must {@link #advance} over the content.
      */
     public int bytes() {
         long length = varint();

@@ -15,7 +15,7 @@ import java.util.Locale;
  *   +----------------+-+----------------+ +
  *   | main, u64 BE   |_| sub, u64 BE    | t    '_' = 0x5F, 't' = 0x74
  *   +----------------+-+----------------+ +
- *   17 bytes for a put, 18 for a tombstone
+ *   17 bytes for a put, 18 for a tombstone (a deletion)
  * </pre>
  */
 public final class RevisionKey {
@@ -60,9 +60,10 @@ public final class RevisionKey {
     }
 
     /**
-     * Checks that the bytes are a revision.
+     * Checks that the bytes are a valid key.
      *
-     * @throws StoreCorruptedException if the length, the separator or the sign is wrong
+     * @throws StoreCorruptedException if the length or the separator is wrong, the main revision is
+     *     negative, or the sub-revision is not a non-negative int
      */
     public static void check(MemorySegment segment, long at, long length) {
         if ((length == PUT_BYTES || length == TOMBSTONE_BYTES)
@@ -81,7 +82,10 @@ public final class RevisionKey {
                         HexFormat.of().formatHex(shown)));
     }
 
-    /** The main revision in a value of bucket {@code meta}. */
+    /**
+     * Checks a key and returns its main revision. Bucket {@code meta} stores the revisions of
+     * compactions as values in this format too.
+     */
     public static long mainOf(byte[] key) {
         MemorySegment segment = MemorySegment.ofArray(key);
         check(segment, 0, key.length);

@@ -1,13 +1,16 @@
 package dev.plinth.mvcc.codec;
 
-/** The value of a put, wherever it is. The store copies it from there to its final place. */
+/**
+ * Gives access to the value of a put, which need not be a byte array of its own. The store lets it
+ * copy its bytes directly to their destination.
+ */
 public interface ValueBytes {
     int length();
 
     /** Copies all {@link #length} bytes. */
     void copyTo(byte[] target, int offset);
 
-    /** All of an array. */
+    /** Returns a value that consists of the whole array, without copying it. */
     static ValueBytes of(byte[] bytes) {
         return new ValueBytes() {
             @Override

@@ -6,7 +6,7 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 
 /**
- * The store rejects a request. Its state is unchanged.
+ * Thrown when the store rejects a request. The store's state is unchanged.
  *
  * <p>This is part of normal operation, so each {@link Reason} has a single preallocated exception
  * without a stack trace. The texts are etcd's internal ones; the server translates them for

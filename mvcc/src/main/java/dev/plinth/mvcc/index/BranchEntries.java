@@ -7,7 +7,9 @@ import java.util.Arrays;
 /**
  * The children of one or two branch nodes of the {@link KeyIndex}, unpacked onto the heap for
  * building new branches. Before each child but the first, there is a separator, the lowest key that
- * can be below that child, in the form in which nodes store keys ({@link LongKeys}).
+ * can be below that child, in the form in which nodes store keys ({@link LongKeys}). A child is
+ * identified by its <em>ref</em>, a reference to a block of {@link IndexMemory}. A key is
+ * <em>live</em> unless its last change is a deletion.
  */
 final class BranchEntries {
     private int[] refs = new int[64];
@@ -84,6 +86,8 @@ final class BranchEntries {
     /** Size of a branch with children {@code [from, to)}. */
     int branchBytes(int from, int to) {
         int prefix = prefix(from, to);
+        // Each child has a reference and a number of live keys (8 bytes), and a slot with its
+        // separator's offset (2 bytes). The separators' common prefix is stored once.
         int bytes = IndexNode.HEADER_BYTES + prefix + 8 * (to - from);
         for (int i = from + 1; i < to; i++) {
             bytes += separators[i].length - prefix;
@@ -107,7 +111,12 @@ final class BranchEntries {
         return Math.max(1, cut);
     }
 
-    /** Writes children {@code [from, to)} as a branch. Returns its reference. */
+    /**
+     * Writes children {@code [from, to)} as a branch, in the layout of {@link IndexNode}. Returns
+     * its reference.
+     *
+     * @param stamp the number of the index version for which the node is created
+     */
     int build(int from, int to, IndexMemory memory, long stamp) {
         int count = to - from;
         int prefix = prefix(from, to);
@@ -118,7 +127,7 @@ final class BranchEntries {
         long o = IndexMemory.offset(ref);
         IndexNode.writeHeader(s, o, IndexNode.BRANCH, count, used, prefix);
         IndexNode.stamp(s, o, stamp);
-        long slots = o + IndexNode.slotsAt(false, count);
+        long slots = o + IndexNode.slotsAt(/* leaf= */ false, count);
         long at = slots + 2L * count;
         if (prefix > 0) {
             MemorySegment.copy(separators[from + 1], 0, s, IndexMemory.BYTE, at, prefix);
@@ -141,6 +150,10 @@ final class BranchEntries {
         return ref;
     }
 
+    /**
+     * Length of the common prefix of the separators that a branch with these children stores. With
+     * fewer than three children, there is at most one separator, and no prefix.
+     */
     private int prefix(int from, int to) {
         if (to - from < 3) {
             return 0;

@@ -9,10 +9,14 @@ import java.util.Arrays;
  * The dropped revisions are always the oldest ones, and {@link RecordCursor}'s format describes
  * each revision relative to newer ones only. So a record is cut by copying its beginning, and
  * nothing needs to be unpacked, however long the history is.
+ *
+ * <p>A record begins with a byte of flags. If older revisions follow in a block, the 4-byte
+ * reference of that block comes next; 0 stands for no block. A block has its size and its record's
+ * length, 4 bytes each, and then that record.
  */
 final class HistoryCutter {
-    /** An array for a longer chain of blocks is not kept for the next key. */
-    private static final int BLOCKS_KEPT_MAX = 1024;
+    /** If {@link #blocks} has grown beyond this length, it is not reused for the next key. */
+    private static final int REUSED_ARRAY_LENGTH_MAX = 1024;
 
     private final IndexMemory memory;
     private final RetiredBlocks retired;
@@ -24,8 +28,11 @@ final class HistoryCutter {
 
     private int blockCount;
 
-    /** How many blocks stay, the last of them perhaps shortened; -1 if no revision stays. */
-    private int blocksLeft;
+    /**
+     * How many blocks stay, the last of them perhaps shortened; 0 if only revisions in the index's
+     * leaf stay; -1 if no revision stays.
+     */
+    private int stayingBlocks;
 
     /** Where the oldest revision that stays ends, in the last block that stays or in the leaf. */
     private long end;
@@ -41,6 +48,7 @@ final class HistoryCutter {
         return record.length();
     }
 
+    /** Returns a copy of the shortened record. */
     byte[] copy() {
         return Arrays.copyOf(record.array(), record.length());
     }
@@ -53,47 +61,49 @@ final class HistoryCutter {
     boolean cut(MemorySegment s, long from, long to, long at) {
         record.clear();
         blockCount = 0;
-        blocksLeft = -1;
+        stayingBlocks = -1;
         cursor.open(s, from, to);
         int first = cursor.overflow();
         boolean isCut = findEnd(at);
         if (isCut) {
-            if (blocksLeft >= 0) {
+            if (stayingBlocks >= 0) {
                 shorten(s, from, to);
             }
-            retire(first);
+            retireChain(first);
         }
-        if (blocks.length > BLOCKS_KEPT_MAX) {
+        if (blocks.length > REUSED_ARRAY_LENGTH_MAX) {
             blocks = new int[16];
         }
         return isCut;
     }
 
     /**
-     * Finds the oldest revision that stays. Those after {@code at} stay, and the key's state at
-     * {@code at}. That is the newest put before it; if the key changed in {@code at} itself, it is
-     * the last change there, or the oldest tombstone there if there are any.
+     * Finds the oldest revision that stays, and sets {@link #stayingBlocks} and {@link #end} to it.
+     * All revisions after {@code at} stay. If the key changed in revision {@code at} itself, the
+     * last change there stays too, and everything back to the oldest tombstone there. Otherwise,
+     * the newest change before {@code at} stays, unless it is a tombstone.
      *
-     * @return whether there are older revisions
+     * @return whether any revision must be dropped
      */
     private boolean findEnd(long at) {
+        // Skip the records whose revisions are all newer than the compaction.
         while (cursor.skipsRecord(at)) {
             openNextBlock();
         }
-        boolean changedThen = false;
+        boolean isChangedAtCompaction = false;
         while (true) {
             boolean stays =
                     cursor.main == at
-                            ? !changedThen || cursor.tombstone
-                            : cursor.main > at || (!changedThen && !cursor.tombstone);
+                            ? !isChangedAtCompaction || cursor.tombstone
+                            : cursor.main > at || (!isChangedAtCompaction && !cursor.tombstone);
             if (stays) {
-                blocksLeft = blockCount;
+                stayingBlocks = blockCount;
                 end = cursor.position();
             }
             if (cursor.main < at) {
                 return !stays || !cursor.isOldest();
             }
-            changedThen |= cursor.main == at;
+            isChangedAtCompaction |= cursor.main == at;
             if (cursor.isOldest()) {
                 return !stays;
             }
@@ -120,17 +130,20 @@ final class HistoryCutter {
      */
     private void shorten(MemorySegment s, long from, long to) {
         int older = 0;
-        for (int i = blocksLeft - 1; i >= 0; i--) {
+        for (int i = stayingBlocks - 1; i >= 0; i--) {
             MemorySegment b = memory.slab(blocks[i]);
             long start = IndexMemory.offset(blocks[i]) + 8;
             int length = b.get(IndexMemory.INT, start - 4);
-            copyRecord(b, start, i == blocksLeft - 1 ? end : start + length, older);
-            older = store();
+            copyRecord(b, start, i == stayingBlocks - 1 ? end : start + length, older);
+            older = storeInBlock();
         }
-        copyRecord(s, from, blocksLeft == 0 ? end : to, older);
+        copyRecord(s, from, stayingBlocks == 0 ? end : to, older);
     }
 
-    /** Copies the beginning of a record, with another reference to the older revisions. */
+    /**
+     * Makes the beginning of a record, {@code [from, to)}, the new record. Its reference to the
+     * block with older revisions becomes {@code older}.
+     */
     private void copyRecord(MemorySegment s, long from, long to, int older) {
         int flags = s.get(IndexMemory.BYTE, from);
         boolean hadOlder = (flags & RecordCursor.OVERFLOW) != 0;
@@ -144,8 +157,8 @@ final class HistoryCutter {
         record.put(s, rest, (int) (to - rest));
     }
 
-    /** Moves the new record to a block. */
-    private int store() {
+    /** Copies the new record to a new block, and returns the reference of that block. */
+    private int storeInBlock() {
         int block = memory.allocate(8 + record.length());
         MemorySegment b = memory.slab(block);
         long at = IndexMemory.offset(block);
@@ -154,7 +167,8 @@ final class HistoryCutter {
         return block;
     }
 
-    private void retire(int first) {
+    /** Lets the chain of blocks that begins with {@code first} be freed after its last reader. */
+    private void retireChain(int first) {
         int block = first;
         while (block != 0) {
             retired.add(block);

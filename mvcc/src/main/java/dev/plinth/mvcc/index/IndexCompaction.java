@@ -9,7 +9,10 @@ import org.jspecify.annotations.Nullable;
  * may use it.
  *
  * <p>A {@code ref} identifies a node in {@link IndexMemory}. The node is at offset {@code o} of
- * slab {@code s}, and {@code at} is the compaction's revision.
+ * slab {@code s}, a large piece of native memory, and {@code at} is the compaction's revision.
+ * Readers may still use the old nodes, so changes go to copies, and {@code release} frees a node
+ * once that is safe. A long key or separator owns further blocks, which {@link LongKeys#release}
+ * frees.
  */
 final class IndexCompaction {
     private static final int MERGE_BELOW_BYTES = TreeNodes.NODE_MAX_BYTES / 3;
@@ -40,7 +43,8 @@ final class IndexCompaction {
         if (root == 0) {
             return 0;
         }
-        int compacted = compactNode(root, from, null, at);
+        int compacted = compactNode(root, from, /* bound= */ null, at);
+        // Replace a root that has only one child by that child.
         while (compacted != 0 && isSingleChild(compacted)) {
             int old = compacted;
             compacted = IndexNode.child(memory.slab(old), IndexMemory.offset(old), 0);
@@ -50,7 +54,8 @@ final class IndexCompaction {
     }
 
     /**
-     * Returns the node that replaces {@code ref}; 0 if nothing is left of it.
+     * Compacts the leaf below {@code ref} that contains the key {@code from}, and sets {@link
+     * #next}. Returns the node that replaces {@code ref}; 0 if nothing is left of it.
      *
      * @param bound the lowest key after this node; null if it is the last one
      */
@@ -75,7 +80,8 @@ final class IndexCompaction {
         branchEntries.clear();
         branchEntries.addAll(s, o, new byte[0]);
         if (compacted == 0) {
-            // A branch stores no separator before its first child.
+            // Drop the separator before the removed child. The first child has none, so then the
+            // second child, which becomes the first, loses its own.
             if (branchEntries.count() > 1) {
                 LongKeys.release(branchEntries.separator(Math.max(1, i)), nodes);
             }
@@ -90,8 +96,9 @@ final class IndexCompaction {
     }
 
     /**
-     * Merges a small child with a neighbour if both fit into one node. Two small ones may not, if
-     * each has a long prefix of its own.
+     * Merges {@code child}, the new version of the branch's child {@code i}, with a neighbour if
+     * both fit into one node. Updates {@link #branchEntries}. Even two small nodes may not fit,
+     * because their keys may share a shorter prefix than those of each node alone.
      */
     private void mergeChild(MemorySegment s, long o, int i, int child) {
         int count = IndexNode.count(s, o);
@@ -101,6 +108,7 @@ final class IndexCompaction {
         }
         int first = left == i ? child : IndexNode.child(s, o, left);
         int second = left == i ? IndexNode.child(s, o, left + 1) : child;
+        // Leave a quarter free, so that the merged node need not be split again soon.
         if (nodes.usedOf(first) + nodes.usedOf(second) > TreeNodes.NODE_MAX_BYTES * 3 / 4) {
             return;
         }
@@ -140,7 +148,7 @@ final class IndexCompaction {
         for (int i = 0; i < count; i++) {
             long from = IndexNode.recordAt(s, IndexNode.entryAt(s, o, i));
             long to = IndexNode.entryAt(s, o, i + 1);
-            cursor.open(s, from, to);
+            cursor.open(s, from, to); // at the newest revision in the key's record
             // The common case: a key with one revision only goes if that is an old tombstone.
             boolean single = cursor.overflow() == 0 && cursor.position() == to;
             boolean stays =

@@ -20,18 +20,24 @@ import org.jspecify.annotations.Nullable;
  * larger database takes several rounds. Each one rebuilds the leaves that it adds to, and keeps the
  * others.
  *
+ * <p>A round collects its revisions in the <em>batch</em>, with one record for each, in the format
+ * below. An <em>index record</em> is something else: it lists all revisions of one key in a leaf.
+ *
  * <pre>
  *   record:  u32 key length, key, u64 main, u32 sub, u8 tombstone, u64 create, u64 version
  * </pre>
  */
 public final class IndexLoader implements AutoCloseable {
-    private static final int FIRST_BYTES = 64 << 10;
-    private static final int FIXED_BYTES = 33;
+    private static final int FIRST_BATCH_BYTES = 64 << 10;
+    private static final int BYTES_BESIDES_KEY = 33;
 
     /** A loader may use this much memory without permits from the semaphore that loaders share. */
     static final int OWN_BYTES = 1 << 20;
 
-    /** A record within the limit, plus one more revision. */
+    /**
+     * Room for the longest index record: one that has just reached its limit, plus one more
+     * revision.
+     */
     private static final int RECORD_MAX_BYTES = RecordWriter.INLINE_MAX_BYTES + 128;
 
     private final KeyIndex index;
@@ -40,40 +46,50 @@ public final class IndexLoader implements AutoCloseable {
     private final Arena arena = Arena.ofConfined();
 
     /**
-     * The existing record, to which the next revision is added. Longer records continue in separate
-     * blocks.
+     * A copy of the index record to which the next revision is added. It always fits, because a
+     * longer history continues in separate blocks.
      */
     private final MemorySegment older = arena.allocate(RECORD_MAX_BYTES);
 
     private Arena batchArena = Arena.ofConfined();
     private MemorySegment batch;
 
+    /** The offset of each record in the batch. */
     private int[] records = new int[1024];
+
     private int count;
+
+    /** How many bytes of the batch are in use. */
     private int used;
+
+    /** How many permits this loader has taken from {@link #sharedBytes}. */
     private int borrowedBytes;
 
     /**
+     * Creates a loader that shares no memory limit with others.
+     *
      * @param batchBytesMax memory limit; a revision takes 33 bytes plus its key
      */
     public IndexLoader(KeyIndex index, int batchBytesMax) {
-        this(index, batchBytesMax, null);
+        this(index, batchBytesMax, /* sharedBytes= */ null);
     }
 
     /**
-     * @param sharedBytes a permit for each byte that several loaders may use together. If they are
-     *     gone, this one takes more rounds
+     * Creates a loader that may share a memory limit with others.
+     *
+     * @param sharedBytes a permit for each byte that several loaders may use together. If none are
+     *     left, this loader keeps its batch small and takes more rounds
      */
     public IndexLoader(KeyIndex index, int batchBytesMax, @Nullable Semaphore sharedBytes) {
         this.sharedBytes = sharedBytes;
         this.index = index;
         this.batchBytesMax = batchBytesMax;
-        this.batch = batchArena.allocate(Math.min(FIRST_BYTES, batchBytesMax), 8);
+        this.batch = batchArena.allocate(Math.min(FIRST_BATCH_BYTES, batchBytesMax), 8);
     }
 
     /**
-     * Adds a revision read from the database. The first one of a key may be from the middle of its
-     * life, or a tombstone.
+     * Adds a revision read from the database. After a compaction, the first one of a key need not
+     * be its creation, and may even be a tombstone.
      *
      * @param keyMemory contains the key at {@code keyAt}
      */
@@ -87,10 +103,11 @@ public final class IndexLoader implements AutoCloseable {
             long create,
             long version) {
         if (!hasRoom(keyLength)) {
-            enter();
+            enter(); // merges the batch into the index, and empties it
         }
         if (!hasRoom(keyLength)) {
-            // Too large for a batch. Older revisions are in the index by now.
+            // The key is too long even for an empty batch, so add it directly. All older revisions
+            // are in the index by now.
             byte[] key = new byte[keyLength];
             MemorySegment.copy(keyMemory, BYTE, keyAt, key, 0, keyLength);
             index.restore(key, main, sub, tombstone, create, version);
@@ -109,7 +126,7 @@ public final class IndexLoader implements AutoCloseable {
         batch.set(BYTE, at + 12, (byte) (tombstone ? 1 : 0));
         batch.set(LONG, at + 13, create);
         batch.set(LONG, at + 21, version);
-        used += FIXED_BYTES + keyLength;
+        used += BYTES_BESIDES_KEY + keyLength;
     }
 
     /**
@@ -117,7 +134,7 @@ public final class IndexLoader implements AutoCloseable {
      * JDK zeroes new memory, so we only allocate what we will soon use.
      */
     private boolean hasRoom(int keyLength) {
-        long needed = (long) used + FIXED_BYTES + keyLength;
+        long needed = (long) used + BYTES_BESIDES_KEY + keyLength;
         if (needed <= batch.byteSize()) {
             return true;
         }
@@ -174,13 +191,16 @@ public final class IndexLoader implements AutoCloseable {
         /** Returns the new root. The old tree is gone afterwards. */
         int into(int root) {
             if (root != 0) {
-                visit(root, new byte[0], null);
+                visit(root, /* lowest= */ new byte[0], /* end= */ null);
             }
-            addNewKeys(null);
+            addNewKeys(/* end= */ null);
             return builder.build();
         }
 
-        /** Merges a node whose keys are in {@code [lowest, end)}; null stands for no end. */
+        /**
+         * Adds an old node to the new tree, merged with the revisions of the batch that belong to
+         * it. Its keys are in {@code [lowest, end)}; null stands for no end.
+         */
         private void visit(int ref, byte[] lowest, byte @Nullable [] end) {
             MemorySegment s = nodes.memory.slab(ref);
             long o = IndexMemory.offset(ref);
@@ -204,14 +224,19 @@ public final class IndexLoader implements AutoCloseable {
                 }
                 addNewKeys(end);
             } else {
-                builder.addLeaf(lowest, ref);
+                builder.addLeaf(lowest, ref); // the batch has nothing for this leaf
             }
         }
 
+        /**
+         * Whether the batch has a next record, and its key is below {@code end}, which may be null
+         * for no end.
+         */
         private boolean isNextBefore(byte @Nullable [] end) {
             return next < count && (end == null || compare(end, records[next]) > 0);
         }
 
+        /** Adds the batch's next keys below {@code end}, which the old tree does not have. */
         private void addNewKeys(byte @Nullable [] end) {
             while (isNextBefore(end)) {
                 byte[] key = LongKeys.store(key(records[next]), nodes);
@@ -226,7 +251,10 @@ public final class IndexLoader implements AutoCloseable {
             }
         }
 
-        /** Compares a stored key with the key of a record in the batch. */
+        /**
+         * Compares a key in the form in which nodes store it ({@link LongKeys}) with the key of a
+         * record in the batch.
+         */
         private int compare(byte[] stored, int record) {
             int length = batch.get(INT, record);
             if (LongKeys.isLong(stored.length) && LongKeys.isLong(length)) {
@@ -236,7 +264,10 @@ public final class IndexLoader implements AutoCloseable {
             return IndexNode.compare(stored, 0, batch, record + 4L, length);
         }
 
-        /** Adds the next revisions of the batch to a record, as far as they are of its key. */
+        /**
+         * Consumes the batch's next revisions as long as they are of {@code key}, and returns its
+         * index record with them added.
+         */
         private byte[] withRevisions(byte[] key, byte[] record) {
             byte[] newest = record;
             while (next < count && compare(key, records[next]) == 0) {
@@ -246,7 +277,9 @@ public final class IndexLoader implements AutoCloseable {
                 if (!(tombstone && isDead)) { // a second tombstone in a row changes nothing
                     MemorySegment.copy(newest, 0, older, BYTE, 0, newest.length);
                     long main = batch.get(LONG, at);
-                    // A compaction that has skipped a damaged page leaves gaps in the history.
+                    // Pass the stored create revision and version too. They cannot always be
+                    // derived, because a compaction that has skipped a damaged page leaves gaps in
+                    // the history.
                     writer.next(
                             older,
                             0,

@@ -25,7 +25,10 @@ final class IndexMemory implements AutoCloseable {
 
     private static final int SLAB_BYTES = 1 << 20;
     private static final int FIRST_SLAB_BYTES = 16 << 10;
+
+    /** Block sizes are multiples of 2 to this power: 64 bytes. */
     private static final int UNIT_SHIFT = 6;
+
     private static final int SMALL_MAX_BYTES = 512;
 
     private static final int SLABS_MAX = 1 << 16;
@@ -41,11 +44,11 @@ final class IndexMemory implements AutoCloseable {
     private final int firstSlabBytes;
     private int slabCount;
 
-    /** The slab that new blocks are cut from, and where the next one starts. */
+    // The slab that new blocks are cut from, the offset of the next block in it, and its size.
     private int openSlab;
-
     private int openOffset;
     private int openBytes;
+
     private long reservedBytes;
     private long usedBytes;
     private long liveBytes;
@@ -73,10 +76,11 @@ final class IndexMemory implements AutoCloseable {
     }
 
     /**
-     * Block sizes are multiples of this. Keys are spread evenly, so the nodes of a tree grow and
-     * split at about the same time. With many block sizes, each would keep the free blocks from the
-     * time when most nodes had that size: 54 bytes per key reserved with 14 in use. With a few
-     * sizes, it is half as much.
+     * Returns the unit to which a block of this size is rounded up. Large blocks have a coarse
+     * unit, so that there are few block sizes. If keys are spread evenly, the nodes of a tree grow
+     * and split at about the same time. Each size then keeps a long free list from the time when
+     * most nodes had that size. With many sizes, that reserves 54 bytes per key while 14 are in
+     * use. With few sizes, it reserves half as much.
      */
     private static int unit(int bytes) {
         return bytes <= SMALL_MAX_BYTES ? 1 << UNIT_SHIFT : SMALL_MAX_BYTES;
@@ -145,10 +149,12 @@ final class IndexMemory implements AutoCloseable {
         arena.close();
     }
 
+    /** Cuts a new block from the open slab, or from a new slab if it does not fit. */
     private int carve(int size) {
         if (openOffset + size > openBytes) {
-            keepRemainder();
+            freeRestOfOpenSlab();
             int slab = addSlab();
+            // A new slab is as large as all earlier ones together, within the limits.
             int bytes = Math.clamp(reservedBytes, firstSlabBytes, SLAB_BYTES);
             setSlab(slab, arena.allocate(bytes, 64));
             reservedBytes += bytes;
@@ -162,15 +168,17 @@ final class IndexMemory implements AutoCloseable {
         return ref;
     }
 
-    /** Turns what is left of the open slab into free blocks, of sizes that are in demand. */
-    private void keepRemainder() {
+    /**
+     * Turns what is left of the open slab into free blocks, of sizes that {@link #allocate} uses.
+     */
+    private void freeRestOfOpenSlab() {
         while (openOffset < openBytes) {
             int rest = openBytes - openOffset;
             int unit = unit(rest);
             int size = rest / unit * unit;
             int ref = openSlab << 16 | openOffset >>> 4;
             slab(ref).set(INT, offset(ref), size);
-            usedBytes += size;
+            usedBytes += size; // freeRetired subtracts it again
             freeRetired(ref);
             openOffset += size;
         }
@@ -190,6 +198,6 @@ final class IndexMemory implements AutoCloseable {
             table = Arrays.copyOf(table, table.length * 2);
         }
         table[slab] = segment;
-        slabs = table;
+        slabs = table; // also for the same array: this volatile write shows the slab to readers
     }
 }

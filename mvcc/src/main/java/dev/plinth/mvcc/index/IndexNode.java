@@ -13,15 +13,16 @@ import java.nio.ByteOrder;
 
 /**
  * The layout of the nodes in the {@link KeyIndex}'s B+tree, with static accessors. A node is at
- * offset {@code o} of slab {@code s}.
+ * offset {@code o} of slab {@code s}, a large piece of native memory. An accessor with a further
+ * parameter for the value sets its field.
  *
  * <pre>
  *   0  u32  block size                 (IndexMemory's)
  *   4  u8   kind       1 leaf, 2 branch
  *   6  u16  count      entries
  *   8  u32  used       bytes
- *  12  u32  live       number of live keys below this node
- *  16  u64  stamp      the writer's publication number when the node was created
+ *  12  u32  live       number of keys below this node that are not deleted
+ *  16  u64  stamp      number of the index version for which the node was created
  *  24  u32  prefix length
  *  28  branch only: u32 child reference [count], u32 live [count]
  *      u16 slots [count]  offset of each entry from the node's start
@@ -33,8 +34,9 @@ import java.nio.ByteOrder;
  * </pre>
  *
  * <p>There are no gaps between entries, so an entry ends where the next one starts. Keys and
- * separators are in their stored form ({@link LongKeys}), and the prefix is never longer than the
- * part of a long key that is stored in the node.
+ * separators are in their <em>stored form</em>: a long key has only its beginning in the node,
+ * followed by a reference to the rest ({@link LongKeys}). The prefix is never longer than that
+ * beginning.
  */
 final class IndexNode {
     static final int LEAF = 1;
@@ -110,6 +112,7 @@ final class IndexNode {
         s.set(INT, o + HEADER_BYTES + 4L * (count(s, o) + i), live);
     }
 
+    /** Offset of the slots from the node's start. */
     static int slotsAt(boolean leaf, int count) {
         return leaf ? HEADER_BYTES : HEADER_BYTES + 8 * count;
     }
@@ -152,7 +155,7 @@ final class IndexNode {
         if (byPrefix != 0) {
             return byPrefix < 0 ? 0 : count;
         }
-        long slots = o + slotsAt(true, count);
+        long slots = o + slotsAt(/* leaf= */ true, count);
         int low = 0;
         int high = count;
         while (low < high) {
@@ -185,8 +188,8 @@ final class IndexNode {
         if (byPrefix != 0) {
             return byPrefix < 0 ? 0 : count - 1;
         }
-        long slots = o + slotsAt(false, count);
-        int low = 1;
+        long slots = o + slotsAt(/* leaf= */ false, count);
+        int low = 1; // the first child has no separator
         int high = count;
         while (low < high) {
             int middle = (low + high) >>> 1;
@@ -222,8 +225,9 @@ final class IndexNode {
     }
 
     /**
-     * 0 if the key starts with the prefix. Otherwise, whether it sorts before or after all keys
-     * that do.
+     * Compares a key with the node's prefix, which has {@code prefix} bytes. Returns 0 if the key
+     * starts with it. Otherwise, the result is negative if the key sorts before all keys that do,
+     * and positive if it sorts after them.
      */
     private static int comparePrefix(MemorySegment s, long o, int prefix, byte[] key) {
         if (prefix == 0) {
@@ -251,6 +255,7 @@ final class IndexNode {
         return order != 0 ? order : -1;
     }
 
+    /** Compares the part of a key after the node's prefix with the suffix in a leaf's entry. */
     private static int compareSuffix(
             IndexMemory memory, MemorySegment s, long entry, byte[] key, int prefix) {
         long at = entry;

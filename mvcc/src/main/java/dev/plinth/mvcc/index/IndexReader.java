@@ -5,11 +5,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Looks up, scans and counts keys in one version of a {@link KeyIndex}, which its root node
- * identifies. The caller must pin the root's epoch, so that the writer does not reuse its nodes.
- * Reuses internal state: one thread at a time.
+ * identifies. A root of 0 is the empty tree. The caller must have registered as a reader of that
+ * version (pinned its epoch), so that the writer does not reuse its nodes. This class reuses
+ * internal state, so only one thread at a time may use it.
  *
  * <p>The end of an interval is {@code null} for a single key, empty for no end, and otherwise
- * exclusive.
+ * exclusive. A change is identified by {@code main}, the revision of its transaction, and {@code
+ * sub}, its number within that. A node is at offset {@code o} of the memory segment {@code s}.
  */
 public final class IndexReader {
 
@@ -26,7 +28,10 @@ public final class IndexReader {
     }
 
     private final IndexMemory memory;
+
+    /** Goes through the revisions of the current key, newest first. */
     private final RecordCursor cursor;
+
     private final KeyState state = new KeyState();
 
     // The current key: an entry of the leaf at leafAt.
@@ -39,7 +44,10 @@ public final class IndexReader {
         this.cursor = new RecordCursor(memory);
     }
 
-    /** Finds a key's state at a revision. Returns false if it does not exist then. */
+    /**
+     * Writes a key's state at a revision to {@code out}. Returns false if the key does not exist
+     * then.
+     */
     public boolean find(int root, byte[] key, long atRevision, KeyState out) {
         return seekKey(root, key) && aliveAt(atRevision, out);
     }
@@ -56,10 +64,12 @@ public final class IndexReader {
     }
 
     /**
-     * Whether the index still contains this revision of a key after a compaction, which leaves only
-     * the newest one up to its own revision.
+     * Whether the index still contains this revision of a key. Call this only after a compaction
+     * has gone through the index, which leaves each key at most one main revision up to the
+     * compaction's.
      *
-     * @param newest for the compaction's revision, which {@code main} must not exceed
+     * @param newest a cache that was created for the compaction's revision, which {@code main} must
+     *     not exceed
      */
     public boolean contains(int root, byte[] key, long main, int sub, NewestRevisions newest) {
         if (!seekKey(root, key) || !newest.mayBeNewest(cursor, key, main) || !cursor.seek(main)) {
@@ -77,7 +87,8 @@ public final class IndexReader {
      * Whether a compaction would keep {@code (main, sub)} as the key's state, so that HashKV
      * includes it. That is the newest revision up to the compaction's, unless it is a tombstone.
      *
-     * @param newest for the compaction's revision
+     * @param newest a cache that was created for the compaction's revision, and supplies that
+     *     revision
      */
     public boolean keeps(int root, byte[] key, long main, int sub, NewestRevisions newest) {
         long at = newest.at;
@@ -115,6 +126,10 @@ public final class IndexReader {
         return false;
     }
 
+    /**
+     * Makes entry {@code i} of a leaf the current key. Returns whether it has a revision of at most
+     * {@code main}.
+     */
     private boolean seekEntry(MemorySegment s, long o, int i, long main) {
         leaf = s;
         leafAt = o;
@@ -165,6 +180,10 @@ public final class IndexReader {
         return LongKeys.load(IndexNode.keyOf(leaf, leafAt, entry), memory);
     }
 
+    /**
+     * Makes {@code key} the current key, with the cursor at its newest revision. Returns false if
+     * the index does not have it.
+     */
     private boolean seekKey(int root, byte[] key) {
         if (root == 0) {
             return false;
@@ -192,6 +211,7 @@ public final class IndexReader {
         cursor.open(leaf, at, IndexNode.entryAt(leaf, leafAt, entry + 1));
     }
 
+    /** Whether the current key exists at a revision. If so, writes its state to {@code out}. */
     private boolean aliveAt(long atRevision, KeyState out) {
         if (!cursor.seek(atRevision) || cursor.tombstone) {
             return false;
@@ -203,7 +223,10 @@ public final class IndexReader {
         return true;
     }
 
-    /** Returns false if the visitor has stopped the scan. */
+    /**
+     * Visits the live keys in {@code [low, high)} below a node; null stands for no bound. Returns
+     * false if the visitor has stopped the scan.
+     */
     private boolean scanNode(
             int ref,
             byte @Nullable [] low,
@@ -244,6 +267,7 @@ public final class IndexReader {
         return true;
     }
 
+    /** Counts the live keys in {@code [low, high)} below a node; null stands for no bound. */
     private long countNode(int ref, byte @Nullable [] low, byte @Nullable [] high) {
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);

@@ -7,21 +7,24 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Maps keys to their revisions. It is an ordered tree in native memory with one writer and any
- * number of readers, which never wait.
+ * number of readers, which never wait. A revision consists of {@code main}, the number of its
+ * transaction, and {@code sub}, the number of the change within that.
  *
- * <p><b>Structure.</b> A B+tree with nodes of up to {@value TreeNodes#NODE_MAX_BYTES} bytes. The
- * ends of long keys are outside of them ({@link LongKeys}). A leaf stores its keys without their
- * common prefix. Each key has a record of its revisions, encoded as differences. The newest
- * revision comes first and is complete, so reading the current state only decodes five small
- * numbers ({@link RecordCursor} shows the bytes). Branches contain shortened separators and, for
- * each child, the number of live keys below it; {@link IndexReader#countNewest} adds these up along
- * two paths. When a record exceeds {@value RecordWriter#INLINE_MAX_BYTES} bytes, its older part
- * moves to separate blocks, linked from newest to oldest.
+ * <p><b>Structure.</b> The index is a B+tree with nodes of up to {@value TreeNodes#NODE_MAX_BYTES}
+ * bytes. A long key has only its beginning in a node, and the rest in separate blocks ({@link
+ * LongKeys}). A leaf stores its keys without their common prefix. Each key has a record of its
+ * revisions, encoded as differences. The newest revision comes first and is complete, so reading
+ * the current state only decodes five small numbers ({@link RecordCursor} shows the bytes).
+ * Branches contain shortened separators and, for each child, the number of live keys below it;
+ * {@link IndexReader#countNewest} adds these up along the paths to the two ends of an interval.
+ * When a record exceeds {@value RecordWriter#INLINE_MAX_BYTES} bytes, its older part moves to
+ * separate blocks, linked from newest to oldest.
  *
  * <p><b>Versions.</b> The writer never changes anything that a published root can reach. It copies
  * the path from leaf to root, except for nodes that it created since the last publication, which it
- * recognises by their stamp and changes in place. {@link #publish} makes the new root available.
- * The replaced nodes are reused once {@link Epochs} says that no one reads an older root.
+ * changes in place. It recognises them by their <em>stamp</em>, the number of the publication for
+ * which they were created. {@link #publish} makes the new root available. The replaced nodes are
+ * reused once {@link Epochs} says that no one reads an older root.
  *
  * <p><b>Cost.</b> With 1 000 000 keys, the tree has 3 or 4 levels. A read visits one node per
  * level. A put copies one node per level, about 4 KiB in total, and allocates no heap unless a node
@@ -45,6 +48,7 @@ public final class KeyIndex implements AutoCloseable {
     private final IndexCompaction compaction;
     private final Change change = new Change();
 
+    /** Reference of the writer's root node; 0 for an empty tree. */
     private int root;
 
     /** A change to one key, and its result. */
@@ -77,17 +81,22 @@ public final class KeyIndex implements AutoCloseable {
         this.compaction = new IndexCompaction(nodes, retired);
     }
 
-    /** Creates a reader for any root of this index. One thread. */
+    /**
+     * Creates a reader for any root of this index. Only one thread at a time may use that reader.
+     */
     public IndexReader newReader() {
         return new IndexReader(memory);
     }
 
-    /** Creates a writer for one piece of a published root. Any thread. */
+    /**
+     * Creates an encoder for one <em>piece</em>, a range of keys of a published root, so that the
+     * index can be saved in a file. Any thread.
+     */
     public PieceWriter newPieceWriter(int publishedRoot) {
         return new PieceWriter(memory, publishedRoot);
     }
 
-    /** Creates a loader for this index, which must be empty. */
+    /** Creates a loader that fills this index, which must be empty, from saved pieces. */
     public PieceLoader newPieceLoader() {
         return new PieceLoader(this, nodes);
     }
@@ -105,25 +114,28 @@ public final class KeyIndex implements AutoCloseable {
     public void put(byte[] key, long main, int sub, KeyState out) {
         change.create = main;
         change.version = 1;
-        apply(key, main, sub, false);
+        apply(key, main, sub, /* tombstone= */ false);
         out.mod = main;
         out.sub = sub;
         out.create = record.create;
         out.version = record.version;
     }
 
-    /** Records a deletion. Returns false and changes nothing if the key is not live. */
+    /**
+     * Records a deletion. Returns false and changes nothing if the key is not live. Overwrites
+     * {@code scratch}, which only saves an allocation.
+     */
     public boolean tombstone(byte[] key, long main, int sub, KeyState scratch) {
         if (!reader.find(root, key, Long.MAX_VALUE, scratch)) {
             return false;
         }
-        apply(key, main, sub, true);
+        apply(key, main, sub, /* tombstone= */ true);
         return true;
     }
 
     /**
-     * Adds a revision read from the database. The first one of a key may be from the middle of its
-     * life, or a tombstone. Ignores a tombstone for a deleted key.
+     * Adds a revision read from the database. After a compaction, the first one of a key need not
+     * be its creation, and may even be a tombstone. Ignores a tombstone for a deleted key.
      */
     public void restore(
             byte[] key, long main, int sub, boolean tombstone, long create, long version) {
@@ -152,10 +164,14 @@ public final class KeyIndex implements AutoCloseable {
         return root;
     }
 
-    /** Tells the index that readers of {@code epoch} get the root from {@link #publish}. */
+    /**
+     * Tells the index that readers of {@code epoch} and later ones get the root that {@link
+     * #publish} has returned. The nodes replaced so far are freed once all earlier readers are
+     * gone.
+     */
     public void published(long epoch) {
         retired.seal(epoch);
-        // Looking for readers takes time, so wait until it is worthwhile.
+        // Looking for readers takes time, so wait until enough blocks can be freed.
         if (retired.waiting() > 64) {
             retired.free(epochs.minimumPinned());
         }
@@ -172,14 +188,17 @@ public final class KeyIndex implements AutoCloseable {
         return compaction.next();
     }
 
-    /** Whether HashKV at {@code at} includes anything at all. */
+    /**
+     * Whether a compaction at revision {@code at} would keep a put as the state of any key. HashKV
+     * needs this, because etcd hashes differently if nothing is kept.
+     */
     public static boolean keepsAnything(IndexReader reader, int root, long at) {
         boolean[] found = {false};
         NewestRevisions newest = new NewestRevisions(at);
         reader.scan(
                 root,
-                new byte[0],
-                new byte[0],
+                /* key= */ new byte[0],
+                /* end= */ new byte[0],
                 at,
                 (r, state) -> {
                     found[0] = r.keeps(root, r.currentKey(), state.mod, state.sub, newest);
@@ -222,7 +241,9 @@ public final class KeyIndex implements AutoCloseable {
 
     // --- changing a key ---
     //
-    // A node is at offset o of slab s, and its replacement at offset p of slab t.
+    // A node is at offset o of slab s (a piece of native memory), and its replacement at offset p
+    // of slab t. IndexNode has the layout. Each entry has a slot of 2 bytes with its offset, so a
+    // new entry shifts all entries by 2.
 
     private void apply(byte[] key, long main, int sub, boolean tombstone) {
         change.key = key;
@@ -231,7 +252,7 @@ public final class KeyIndex implements AutoCloseable {
         change.tombstone = tombstone;
         change.splitRef = 0;
         if (root == 0) {
-            writeFirst();
+            writeFirstRecord();
             leafEntries.clear();
             leafEntries.add(LongKeys.store(key, nodes), record.copy());
             root = leafEntries.build(0, 1, memory, nodes.stamp());
@@ -265,9 +286,13 @@ public final class KeyIndex implements AutoCloseable {
         branchEntries.insert(
                 i + 1, change.splitKey, change.splitRef, nodes.liveOf(change.splitRef));
         nodes.release(ref);
-        return buildBranches(i + 1 == branchEntries.count() - 1);
+        return buildBranches(/* grewAtTheEnd= */ i + 1 == branchEntries.count() - 1);
     }
 
+    /**
+     * Builds a branch from {@link #branchEntries}, and returns it. If they need two branches, the
+     * right one goes to the fields of the change.
+     */
     private int buildBranches(boolean grewAtTheEnd) {
         int count = branchEntries.count();
         if (branchEntries.branchBytes(0, count) <= TreeNodes.NODE_MAX_BYTES) {
@@ -305,7 +330,7 @@ public final class KeyIndex implements AutoCloseable {
             }
             change.stored = IndexNode.keyOf(s, o, i);
         } else {
-            writeFirst();
+            writeFirstRecord();
             change.stored = LongKeys.store(change.key, nodes);
             int prefix = IndexNode.prefixLength(s, o);
             int suffix = change.stored.length - prefix;
@@ -328,6 +353,7 @@ public final class KeyIndex implements AutoCloseable {
         int copy = memory.allocate(used + delta);
         MemorySegment t = memory.slab(copy);
         long p = IndexMemory.offset(copy);
+        // Skip the first four bytes, which contain the size of each block.
         MemorySegment.copy(s, o + 4, t, p + 4, from - o - 4);
         long at = p + (from - o);
         MemorySegment.copy(record.array(), 0, t, IndexMemory.BYTE, at, record.length());
@@ -408,10 +434,10 @@ public final class KeyIndex implements AutoCloseable {
 
     /**
      * Where to split a node: at {@code preferred} if both parts fit. They may not if the new entry
-     * lacks the long prefix of the others. Some cut always fits, because the others did, and a new
-     * entry takes little more than a third of a node.
+     * lacks the long prefix of the others. Some cut always fits, because the other entries fitted
+     * into one node before, and a new entry takes little more than a third of a node.
      *
-     * @param bytes the size of a node with a range of the entries
+     * @param bytes computes the size of a node that has a given range of the entries
      */
     private static int fittingCut(int preferred, int count, IntBinaryOperator bytes) {
         int cut = preferred;
@@ -424,7 +450,7 @@ public final class KeyIndex implements AutoCloseable {
         return cut;
     }
 
-    private void writeFirst() {
+    private void writeFirstRecord() {
         record.first(change.main, change.sub, change.tombstone, change.create, change.version);
     }
 

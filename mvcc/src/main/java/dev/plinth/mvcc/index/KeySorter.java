@@ -10,10 +10,10 @@ import java.nio.ByteOrder;
  * Sorts the revisions that {@link IndexLoader} has collected by their keys. Each is a record in
  * native memory. Records with equal keys keep their order.
  *
- * <p>An offset identifies a record: four bytes with the key's length, then the key. Sorting skips
- * the common prefix of a range and compares the next eight bytes as numbers, with a radix sort of
- * sixteen bits per pass. Only records that are still equal are sorted further by the bytes that
- * follow.
+ * <p>A record is identified by its offset, and begins with four bytes for the key's length, then
+ * the key. Sorting skips the common prefix of a range and compares the next eight bytes as one
+ * number, a <em>word</em>, with a radix sort of sixteen bits per pass. Only records that are still
+ * equal are sorted further by the bytes that follow.
  *
  * <p>If n keys differ in the eight bytes after their common prefix, this takes at most four passes
  * over them, and 24 bytes of heap per record, including the array of offsets.
@@ -32,11 +32,14 @@ final class KeySorter {
     private final int[] spareRecords;
     private final long[] words;
     private final long[] spareWords;
+
+    /** For each value of a 16-bit digit, where its next record goes in the current pass. */
     private final int[] starts = new int[DIGITS + 1];
 
     /**
      * @param memory contains the records
-     * @param records offsets in ascending order; sorted in place
+     * @param records the offsets of the records, in ascending order. Sorting rearranges this array
+     * @param count how many of its elements are in use
      */
     KeySorter(MemorySegment memory, int[] records, int count) {
         this.memory = memory;
@@ -47,7 +50,7 @@ final class KeySorter {
     }
 
     void sort() {
-        sort(0, spareRecords.length);
+        sort(0, spareRecords.length); // this array has exactly one element per record
     }
 
     private void sort(int from, int to) {
@@ -66,10 +69,12 @@ final class KeySorter {
         }
         sortByWords(from, to);
         if (words[from] == words[to - 1]) {
-            // Some of these keys end where others continue with zeros, which look like our padding.
+            // The keys differ, but all words are equal: some keys end where others continue with
+            // zeros, which look like our padding.
             mergeSort(from, to);
             return;
         }
+        // Sort each run of equal words by the bytes that follow.
         int run = from;
         for (int i = from + 1; i <= to; i++) {
             if (i == to || words[i] != words[run]) {
@@ -132,6 +137,9 @@ final class KeySorter {
         }
     }
 
+    /**
+     * Does one pass of the radix sort: a stable counting sort by the digit at bit {@code shift}.
+     */
     private void distribute(int from, int to, int shift) {
         java.util.Arrays.fill(starts, 0);
         for (int i = from; i < to; i++) {

@@ -2,9 +2,10 @@ package dev.plinth.mvcc.index;
 
 /** The state of a key at a revision. A mutable output parameter, owned by the caller. */
 public final class KeyState {
-    /** Main revision of the last change. */
+    /** Main revision of the last change, which is the revision of its transaction. */
     public long mod;
 
+    /** Sub-revision of the last change: its number within its transaction. */
     public int sub;
 
     /** Main revision of the put that created the key. */

@@ -7,8 +7,8 @@ import java.util.Arrays;
 /**
  * The entries of one or two leaves of the {@link KeyIndex}, unpacked onto the heap for building new
  * leaves: for splits, merges and compaction, and if a key does not have a leaf's prefix. An entry
- * is a key in its stored form ({@link LongKeys}) and the record of its revisions. Temporary storage
- * for the writer.
+ * is a key in its stored form ({@link LongKeys}) and the record of its revisions. The index's
+ * writer reuses this object as temporary storage.
  */
 final class LeafEntries {
     private byte[][] keys = new byte[64][];
@@ -61,7 +61,7 @@ final class LeafEntries {
             int suffix = keys[i].length - prefix;
             bytes += RecordBuffer.varintSize(suffix) + suffix + records[i].length;
         }
-        return bytes + 2 * (to - from);
+        return bytes + 2 * (to - from); // each entry also has a slot with its offset
     }
 
     /** Where to split so that both leaves have about the same size, and at least one entry each. */
@@ -79,7 +79,12 @@ final class LeafEntries {
         return Math.max(1, cut);
     }
 
-    /** Writes entries {@code [from, to)} as a leaf. Returns its reference. */
+    /**
+     * Writes entries {@code [from, to)} as a leaf, in the layout of {@link IndexNode}. Returns its
+     * reference.
+     *
+     * @param stamp the number of the index version for which the node is created
+     */
     int build(int from, int to, IndexMemory memory, long stamp) {
         int prefix = prefix(from, to);
         int used = leafBytes(from, to);
@@ -103,12 +108,14 @@ final class LeafEntries {
             at += key.length - prefix;
             MemorySegment.copy(record, 0, s, IndexMemory.BYTE, at, record.length);
             at += record.length;
+            // A record's first byte says whether the key's newest revision is a deletion.
             live += (record[0] & RecordCursor.TOMBSTONE) == 0 ? 1 : 0;
         }
         IndexNode.live(s, o, live);
         return ref;
     }
 
+    /** Writes a varint, 7 bits per byte, and returns the position after it. */
     static long putVarint(MemorySegment s, long at, int value) {
         int rest = value;
         while ((rest & ~0x7F) != 0) {
@@ -120,7 +127,9 @@ final class LeafEntries {
     }
 
     /**
-     * A leaf with a single key gets no prefix, because the next key would probably not share it.
+     * Returns the length of the common prefix of keys {@code [from, to)}, which a leaf stores only
+     * once. A leaf with a single key gets no prefix, because the next key would probably not share
+     * it.
      */
     private int prefix(int from, int to) {
         if (to - from < 2) {

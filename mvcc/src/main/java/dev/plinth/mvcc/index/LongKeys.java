@@ -7,34 +7,37 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * Keeps the ends of long keys and separators out of the nodes of the {@link KeyIndex}, because
- * every put copies nodes.
+ * Keeps the ends of long keys, including those that separate the children of a branch, out of the
+ * nodes of the {@link KeyIndex}, because every put copies nodes.
  *
  * <p>Nodes contain <em>stored keys</em>. Up to {@value #HEAD_BYTES} bytes, that is the key itself.
  * For a longer key, it is that many bytes (the head) and a reference to the rest (the tail). A
  * plain comparison with a stored key gives the right order unless both keys are long, so a search
  * for a short key never looks at a tail.
  *
- * <p>A tail is a chain of blocks of a node's size, so its memory can serve any other key later. It
- * never changes and belongs to one stored key, which may move from node to node. Whoever drops that
- * key from the tree must {@link #release} it. A block:
+ * <p>A tail is a chain of blocks that are no larger than a node, so that any other key can reuse
+ * their memory later. It never changes and belongs to one stored key, which may move from node to
+ * node. Whoever drops that key from the tree must {@link #release} it. A block has this layout:
  *
  * <pre>
  *   0  u32  block size   (IndexMemory's)
  *   4  u32  next block   0 for none
  *   8  u32  bytes of the tail in this and all further blocks
- *  16  u64  stamp        as in a node
+ *  16  u64  stamp        the index version for which the block was created
  *  24       bytes
  * </pre>
  */
 final class LongKeys {
-    /** A node must have room for two stored keys. Kubernetes' keys are shorter than this. */
+    /**
+     * The length of a head. It is small enough for a node to hold two stored keys, and Kubernetes'
+     * keys are shorter.
+     */
     static final int HEAD_BYTES = 512;
 
     private static final int NEXT = 4;
     private static final int REST = 8;
     private static final int DATA = 24;
-    private static final int PIECE_BYTES = TreeNodes.NODE_MAX_BYTES - DATA;
+    private static final int TAIL_BYTES_PER_BLOCK = TreeNodes.NODE_MAX_BYTES - DATA;
 
     private LongKeys() {}
 
@@ -48,10 +51,14 @@ final class LongKeys {
         if (!isLong(key.length)) {
             return key;
         }
+        // Write the blocks from last to first, so that each can refer to the next.
         int next = 0;
-        int lastPiece = (key.length - HEAD_BYTES - 1) / PIECE_BYTES * PIECE_BYTES;
-        for (int from = HEAD_BYTES + lastPiece; from >= HEAD_BYTES; from -= PIECE_BYTES) {
-            int length = Math.min(PIECE_BYTES, key.length - from);
+        int lastBlockOffset =
+                (key.length - HEAD_BYTES - 1) / TAIL_BYTES_PER_BLOCK * TAIL_BYTES_PER_BLOCK;
+        for (int from = HEAD_BYTES + lastBlockOffset;
+                from >= HEAD_BYTES;
+                from -= TAIL_BYTES_PER_BLOCK) {
+            int length = Math.min(TAIL_BYTES_PER_BLOCK, key.length - from);
             int block = nodes.memory.allocate(DATA + length);
             MemorySegment s = nodes.memory.slab(block);
             long o = IndexMemory.offset(block);
@@ -74,10 +81,11 @@ final class LongKeys {
         }
         int rest = memory.slab(block).get(INT, IndexMemory.offset(block) + REST);
         byte[] key = Arrays.copyOf(stored, HEAD_BYTES + rest);
-        for (int at = HEAD_BYTES; block != 0; at += PIECE_BYTES) {
+        for (int at = HEAD_BYTES; block != 0; at += TAIL_BYTES_PER_BLOCK) {
             MemorySegment s = memory.slab(block);
             long o = IndexMemory.offset(block);
-            MemorySegment.copy(s, BYTE, o + DATA, key, at, Math.min(PIECE_BYTES, key.length - at));
+            MemorySegment.copy(
+                    s, BYTE, o + DATA, key, at, Math.min(TAIL_BYTES_PER_BLOCK, key.length - at));
             block = s.get(INT, o + NEXT);
         }
         return key;
@@ -102,7 +110,10 @@ final class LongKeys {
         return Math.min(HEAD_BYTES, Arrays.mismatch(first, second));
     }
 
-    /** Stores the shortest key that sorts after {@code left} and not after {@code right}. */
+    /**
+     * Returns the shortest key that sorts after {@code left} and not after {@code right}. All three
+     * are in their stored form, and a long result gets a new tail.
+     */
     static byte[] separator(byte[] left, byte[] right, TreeNodes nodes) {
         int common = commonPrefix(left, right);
         if (common < HEAD_BYTES) {
@@ -128,7 +139,7 @@ final class LongKeys {
         while (order == 0 && block != 0) {
             MemorySegment s = memory.slab(block);
             long o = IndexMemory.offset(block);
-            int length = Math.min(PIECE_BYTES, s.get(INT, o + REST));
+            int length = Math.min(TAIL_BYTES_PER_BLOCK, s.get(INT, o + REST));
             order = compare(key, position, s, o + DATA, length);
             position += length;
             block = s.get(INT, o + NEXT);
@@ -136,7 +147,10 @@ final class LongKeys {
         return order != 0 ? order : Long.compare(key.byteSize(), position);
     }
 
-    /** Compares the next {@code length} bytes of a key. One that ends before is the lower one. */
+    /**
+     * Compares {@code length} bytes of a key, starting at {@code from}, with the bytes at {@code
+     * at}. If the key ends earlier and is equal so far, it is the lower one.
+     */
     private static int compare(MemorySegment key, long from, MemorySegment s, long at, int length) {
         long to = Math.min(key.byteSize(), from + length);
         long i = MemorySegment.mismatch(key, from, to, s, at, at + length);

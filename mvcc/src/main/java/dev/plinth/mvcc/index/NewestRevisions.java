@@ -11,11 +11,14 @@ import java.util.Map;
  * answer for such keys. One thread.
  */
 public final class NewestRevisions {
-    /** Total size of the keys that are remembered. */
+    /** The most bytes of keys to remember. Beyond that, the cache starts empty again. */
     private static final int KEY_BYTES_MAX = 1 << 20;
 
     final long at;
+
+    /** Maps each remembered key to its newest revision up to {@link #at}; -1 if it has none. */
     private final Map<ByteKey, Long> mains = new HashMap<>();
+
     private long keyBytes;
 
     /**
@@ -31,10 +34,11 @@ public final class NewestRevisions {
      * For a short history, it always returns true, because the caller finds out as quickly by
      * itself.
      *
-     * @param cursor at the newest revision of the key; may be moved, but not past {@code main}
+     * @param cursor must be at the newest revision of the key. This method may move it to the
+     *     newest revision up to {@link #at}
      */
     boolean mayBeNewest(RecordCursor cursor, byte[] key, long main) {
-        if (cursor.overflow() == 0) {
+        if (cursor.overflow() == 0) { // the whole history is in the index's leaf
             return true;
         }
         ByteKey name = new ByteKey(key);

@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Fills an empty {@link KeyIndex} from the index file that an earlier run has saved. That file
  * consists of <em>pieces</em>, each a range of keys that {@link PieceWriter} has encoded. They must
- * be added in the order of their keys.
+ * be added in the order of their keys. A piece is a series of items: a whole leaf of the index's
+ * tree, a single key with its revisions, or the lease of a key.
  */
 public final class PieceLoader {
     private final KeyIndex index;
@@ -19,9 +20,10 @@ public final class PieceLoader {
     private final IndexMemory memory;
     private final TreeBuilder builder;
 
-    /** The last key so far, in its stored form. */
+    /** The last key so far, in the form in which nodes store it ({@link LongKeys}). */
     private byte @Nullable [] last;
 
+    /** Whether the last key so far came as part of a whole leaf. */
     private boolean isAfterLeaf;
 
     PieceLoader(KeyIndex index, TreeNodes nodes) {
@@ -32,13 +34,14 @@ public final class PieceLoader {
     }
 
     /**
-     * The publication number that all loaded nodes get. Nodes that change later have a higher one.
+     * The version number of the index, which all loaded nodes get. Nodes that change later have a
+     * higher one.
      */
     public long stamp() {
         return nodes.stamp();
     }
 
-    /** Adds a piece, and puts the leases of its keys into a map. */
+    /** Adds a piece. Puts the lease ID of each of its keys that has one into {@code leases}. */
     public void add(byte[] bytes, Map<byte[], Long> leases) {
         ByteBuffer piece = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         while (piece.hasRemaining()) {
@@ -46,7 +49,7 @@ public final class PieceLoader {
             switch (kind) {
                 case PieceWriter.LEAF -> addLeaf(piece);
                 case PieceWriter.KEY -> addKey(piece);
-                case PieceWriter.LEASE -> leases.put(take(piece), piece.getLong());
+                case PieceWriter.LEASE -> leases.put(readBytes(piece), piece.getLong());
                 default -> throw new StoreCorruptedException("saved index: item of kind " + kind);
             }
         }
@@ -57,7 +60,7 @@ public final class PieceLoader {
         int ref = memory.allocate(length);
         MemorySegment s = memory.slab(ref);
         long o = IndexMemory.offset(ref);
-        // Without the first four bytes, which contain the size of each block.
+        // Skip the first four bytes, in which the allocator keeps the block's size.
         MemorySegment.copy(
                 piece.array(),
                 piece.arrayOffset() + piece.position() + 4,
@@ -73,12 +76,16 @@ public final class PieceLoader {
     }
 
     private void addKey(ByteBuffer piece) {
-        byte[] key = LongKeys.store(take(piece), nodes);
-        byte[] record = take(piece);
+        byte[] key = LongKeys.store(readBytes(piece), nodes);
+        byte[] record = readBytes(piece);
+        // A long history continues in a chain of older records, each in a block of its own. A
+        // record begins with a byte of flags and, with OVERFLOW, the reference of the next block,
+        // which we must replace. A block has its size and its record's length, 4 bytes each, and
+        // then the record.
         MemorySegment newer = MemorySegment.ofArray(record);
         long at = 0;
         while ((newer.get(IndexMemory.BYTE, at) & RecordCursor.OVERFLOW) != 0) {
-            byte[] older = take(piece);
+            byte[] older = readBytes(piece);
             int block = memory.allocate(8 + older.length);
             newer.set(IndexMemory.INT, at + 1, block);
             newer = memory.slab(block);
@@ -94,18 +101,23 @@ public final class PieceLoader {
         isAfterLeaf = false;
     }
 
+    /**
+     * The shortest key that is above the last key so far and not above {@code key}, for the parent
+     * branch.
+     */
     private byte[] separatorBefore(byte[] key) {
         return last == null ? new byte[0] : LongKeys.separator(last, key, nodes);
     }
 
-    private static byte[] take(ByteBuffer piece) {
+    /** Reads a length of four bytes, and then that many bytes. */
+    private static byte[] readBytes(ByteBuffer piece) {
         int length = piece.getInt();
         int from = piece.arrayOffset() + piece.position();
         piece.position(piece.position() + length);
         return Arrays.copyOfRange(piece.array(), from, from + length);
     }
 
-    /** Builds the branches. */
+    /** Builds the branches above the loaded leaves, and makes the result the tree of the index. */
     public void finish() {
         index.rebuild((_, _) -> builder.build());
     }

@@ -7,19 +7,20 @@ import org.jspecify.annotations.Nullable;
 /**
  * Encodes a range of keys of the {@link KeyIndex} as a <em>piece</em>, so that the index can be
  * saved in a file. {@link PieceLoader} reads the pieces at the next start. Most leaves are copied
- * as they are. Those that refer to other blocks, or reach beyond the range, are written key by key.
- * The caller must pin the root's epoch. One thread.
+ * as they are. A leaf is written key by key if it reaches beyond the range, or refers to other
+ * blocks of memory, as it does for a long key or a long history. The caller must keep the root's
+ * epoch pinned, so that its nodes are not reused. An instance writes one piece, on one thread.
  *
  * <pre>
  *   piece:  items, each with a byte for its kind
  *   leaf:   bytes of the node
- *   key:    bytes of the key, then those of each of its records, newest first
+ *   key:    bytes of the key, then those of each record with its revisions, newest first
  *   lease:  bytes of the key, u64 lease
  *   bytes:  u32 length, content
  * </pre>
  *
- * <p>Saved pieces outlive the process. Whoever changes this, {@link IndexNode}'s or {@link
- * RecordCursor}'s layout must raise {@link #FORMAT}.
+ * <p>Saved pieces outlive the process. Whoever changes this format, or that of {@link IndexNode} or
+ * {@link RecordCursor}, must raise {@link #FORMAT}.
  */
 public final class PieceWriter {
     public static final int FORMAT = 1;
@@ -33,9 +34,14 @@ public final class PieceWriter {
     private final int root;
     private final RecordBuffer piece = new RecordBuffer();
     private int keys;
+
+    /** The first key of the range that did not fit into the piece; null if all did. */
     private byte @Nullable [] rest;
 
-    /** Receives the entries {@code [from, to)} of a leaf, and returns whether to continue. */
+    /**
+     * Receives the entries {@code [from, to)} of the leaf at offset {@code o} of segment {@code s},
+     * and returns whether to continue.
+     */
     private interface LeafVisitor {
         boolean visit(MemorySegment s, long o, int from, int to);
     }
@@ -47,8 +53,8 @@ public final class PieceWriter {
     }
 
     /**
-     * The root's stamp, which is the number of the publication that has created it. Nodes that
-     * change later have a higher stamp.
+     * The root's stamp, which is the number of the index version for which it was created. Nodes
+     * that change later have a higher stamp.
      */
     public long stamp() {
         return root == 0 ? 0 : IndexNode.stamp(memory.slab(root), IndexMemory.offset(root));
@@ -74,7 +80,8 @@ public final class PieceWriter {
      * Encodes the beginning of a range.
      *
      * @param wantedBytes the piece ends with the leaf that brings it to this size
-     * @param bytesMax the piece is useless if it gets longer
+     * @param bytesMax once the piece is longer than this, long histories are left incomplete. The
+     *     caller must discard such a piece
      * @param leases the lease of each key; null if no key has one
      * @return the first key that is left; null if the piece has the whole range
      */
@@ -120,6 +127,7 @@ public final class PieceWriter {
         return piece.length();
     }
 
+    /** Number of keys in the piece. */
     public int keys() {
         return keys;
     }
@@ -151,6 +159,7 @@ public final class PieceWriter {
         return true;
     }
 
+    /** Whether a leaf refers to no other block: it has no long key and no long history. */
     private static boolean isSelfContained(MemorySegment s, long o) {
         int prefix = IndexNode.prefixLength(s, o);
         int count = IndexNode.count(s, o);
@@ -177,6 +186,7 @@ public final class PieceWriter {
                 block = cursor.overflow()) {
             MemorySegment b = memory.slab(block);
             long at = IndexMemory.offset(block);
+            // A block has its size and its record's length, 4 bytes each, and then the record.
             put(b, at + 8, b.get(IndexMemory.INT, at + 4));
             cursor.openBlock(block);
         }

@@ -4,8 +4,9 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * A growing byte array in which the key index builds a key's record or a piece for the saved index.
- * It appends bytes, little-endian ints and varints (7 bits per byte, lowest first). One thread.
+ * A growing byte array in which the key index builds the record of a key's revisions, or a part of
+ * the file in which it is saved. It appends bytes, little-endian ints and varints (7 bits per byte,
+ * lowest first). Only one thread may use it.
  */
 final class RecordBuffer {
     private byte[] bytes = new byte[512];
@@ -36,7 +37,7 @@ final class RecordBuffer {
     }
 
     void putVarint(long value) {
-        ensure(10);
+        ensure(10); // the longest varint
         long rest = value;
         while ((rest & ~0x7FL) != 0) {
             bytes[length++] = (byte) (rest | 0x80);
@@ -61,6 +62,7 @@ final class RecordBuffer {
      * The size of a varint in bytes: the number of significant bits (at least 1) / 7, rounded up.
      */
     static int varintSize(long value) {
+        // 70 is 64 bits, plus 6 to round the division up.
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;
     }
 

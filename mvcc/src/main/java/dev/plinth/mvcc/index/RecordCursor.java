@@ -4,11 +4,12 @@ import java.lang.foreign.MemorySegment;
 
 /**
  * Iterates over the revisions of one key in the {@link KeyIndex}, newest first. They are encoded in
- * the key's <em>record</em>, and the fields of this cursor describe the current one. Reusable
- * without allocation; one thread.
+ * the key's <em>record</em>, and the fields of this cursor describe the current one: {@code main}
+ * is the revision of its transaction, {@code sub} its number within that, and {@code create} and
+ * {@code version} are as in etcd. One thread can reuse a cursor without allocation.
  *
  * <p>A record is self-contained. When a revision is added, only the previously newest one is
- * described anew; the older part is copied unchanged. The format:
+ * encoded again; the older part is copied unchanged. The format:
  *
  * <pre>
  *   byte    flags        1: the newest revision is a tombstone   2: more revisions in a block
@@ -110,7 +111,8 @@ final class RecordCursor {
     }
 
     /**
-     * Whether all revisions of this record, and the next older one, are newer than {@code atMain}.
+     * Whether a search for {@code atMain} can skip this record, because even the newest revision in
+     * the next block is newer than that.
      */
     boolean skipsRecord(long atMain) {
         return overflow != 0 && main > atMain && newestOfBlock(overflow) > atMain;
@@ -136,6 +138,7 @@ final class RecordCursor {
         return position;
     }
 
+    /** Moves to the newest revision in an overflow block. */
     void openBlock(int ref) {
         MemorySegment slab = memory.slab(ref);
         long start = IndexMemory.offset(ref);
@@ -143,6 +146,7 @@ final class RecordCursor {
         open(slab, start + 8, start + 8 + length);
     }
 
+    /** The newest main revision in an overflow block. Does not move the cursor. */
     private long newestOfBlock(int ref) {
         MemorySegment slab = memory.slab(ref);
         long at = IndexMemory.offset(ref) + 8;

@@ -6,8 +6,10 @@ import java.util.Locale;
 
 /**
  * Creates the record with a key's revisions for the {@link KeyIndex}, in the format that {@link
- * RecordCursor} shows: either a first record, or an existing one with a newer revision added. One
- * thread.
+ * RecordCursor} shows: either a first record, or an existing one with a newer revision added. A
+ * record has its newest revision in full, and each older one as a difference. A revision consists
+ * of {@code main}, the number of its transaction, and {@code sub}, the number of the change within
+ * that. Only one thread may use a writer.
  */
 final class RecordWriter {
     /** A longer record moves to a separate block when the key gets its next revision. */
@@ -20,6 +22,7 @@ final class RecordWriter {
     /** Create revision of the key in the record written last. */
     long create;
 
+    /** Version of the key in the record written last. */
     long version;
 
     RecordWriter(IndexMemory memory) {
@@ -45,16 +48,18 @@ final class RecordWriter {
         record.clear();
         create = newCreate;
         version = newVersion;
-        newest(main, sub, tombstone, 0);
+        writeNewest(main, sub, tombstone, /* overflow= */ 0);
     }
 
     /**
-     * Adds a revision to the record in {@code [from, to)}.
+     * Writes a new record: the existing one at {@code [from, to)} in {@code s}, with a newer
+     * revision added.
      *
      * @param storedVersion the version in the database. It is used, together with {@code
      *     storedCreate}, if it is higher than the record implies, because revisions in between are
      *     missing
-     * @throws IllegalStateException if it is not greater than the newest one there
+     * @throws IllegalStateException if the revision is not greater than the newest one in the
+     *     existing record
      */
     void next(
             MemorySegment s,
@@ -85,16 +90,18 @@ final class RecordWriter {
         }
         int length = (int) (to - from);
         if (length > INLINE_MAX_BYTES) {
-            newest(main, sub, tombstone, moveToBlock(s, from, length));
+            writeNewest(main, sub, tombstone, moveToBlock(s, from, length));
             return;
         }
-        newest(main, sub, tombstone, cursor.overflow());
-        // What was the newest revision is now described relative to the new one.
+        writeNewest(main, sub, tombstone, cursor.overflow());
+        // What was the newest revision is now described relative to the new one: the distance, with
+        // a bit for a tombstone and a bit for a sub-revision that follows.
         long head = (main - cursor.main) << 2;
         record.putVarint(head | (cursor.tombstone ? 2 : 0) | (cursor.sub != 0 ? 1 : 0));
         if (cursor.sub != 0) {
             record.putVarint(cursor.sub);
         }
+        // A reader derives these two from the next put, but cannot derive them from a tombstone.
         if (tombstone && !cursor.tombstone) {
             record.putVarint(cursor.main - cursor.create);
             record.putVarint(cursor.version);
@@ -102,7 +109,10 @@ final class RecordWriter {
         record.put(s, cursor.position(), (int) (to - cursor.position()));
     }
 
-    /** Returns the reference of the new block. */
+    /**
+     * Copies a record to a new block, and returns the block's reference. A block has its size and
+     * the record's length, 4 bytes each, and then the record.
+     */
     private int moveToBlock(MemorySegment s, long from, int length) {
         int block = memory.allocate(8 + length);
         MemorySegment b = memory.slab(block);
@@ -112,7 +122,12 @@ final class RecordWriter {
         return block;
     }
 
-    private void newest(long main, int sub, boolean tombstone, int overflow) {
+    /**
+     * Writes the beginning of a record: its flags and its newest revision.
+     *
+     * @param overflow the reference of the block with older revisions; 0 if there is none
+     */
+    private void writeNewest(long main, int sub, boolean tombstone, int overflow) {
         record.putByte(
                 (tombstone ? RecordCursor.TOMBSTONE : 0)
                         | (overflow != 0 ? RecordCursor.OVERFLOW : 0));

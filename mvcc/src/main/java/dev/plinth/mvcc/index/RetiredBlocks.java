@@ -4,9 +4,10 @@ import java.util.Arrays;
 
 /**
  * Delays freeing the memory blocks that have left the {@link KeyIndex}, until no reader of an older
- * version can still use them. It queues them in order of the epoch from which new readers cannot
- * reach them. There are two ring buffers: the blocks, and their number for each epoch. Their sizes
- * are powers of two.
+ * version can still use them. Each published version has an <em>epoch</em>, a number that only
+ * increases. The blocks that new readers cannot reach from the same epoch on form a <em>batch</em>.
+ * There are two ring buffers, oldest first: one with the blocks' references, and one with the epoch
+ * and size of each batch. Their sizes are powers of two.
  */
 final class RetiredBlocks {
     private final IndexMemory memory;
@@ -36,7 +37,10 @@ final class RetiredBlocks {
         openBatch++;
     }
 
-    /** The blocks added since the last call are unreachable from {@code epoch} on. */
+    /**
+     * Makes a batch of the blocks added since the last call. They are unreachable from {@code
+     * epoch} on.
+     */
     void seal(long epoch) {
         if (openBatch == 0) {
             return;
@@ -70,10 +74,12 @@ final class RetiredBlocks {
         }
     }
 
+    /** Number of blocks that are not freed yet. */
     int waiting() {
         return refCount;
     }
 
+    /** Copies a full ring to a larger array, with its oldest element, at {@code head}, first. */
     private static int[] unrolled(int[] ring, int head, int size) {
         int[] result = Arrays.copyOf(ring, size);
         int first = ring.length - head;

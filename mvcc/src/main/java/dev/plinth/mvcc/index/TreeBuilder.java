@@ -5,12 +5,17 @@ import java.util.Arrays;
 /**
  * Builds the B+tree of a {@link KeyIndex} from sorted keys, starting at the leaves and writing each
  * node once. It fills leaves to seven eighths, so that there is room for a first update of each
- * key. It takes over the keys and separators, which are in their stored form ({@link LongKeys}).
+ * key. Each key comes with the <em>record</em> of its revisions. A <em>separator</em> is the key
+ * that a branch stores before a child. Keys and separators are in their stored form, in which a
+ * long one owns further blocks of memory ({@link LongKeys}). The builder becomes the owner of these
+ * blocks.
  */
 final class TreeBuilder {
     private static final int LEAF_FILL_BYTES = TreeNodes.NODE_MAX_BYTES * 7 / 8;
 
     private final TreeNodes nodes;
+
+    // The leaf that is being filled, and the sizes of its keys and records.
     private final LeafEntries leaf = new LeafEntries();
     private long leafKeyBytes;
     private long leafRecordBytes;
@@ -20,6 +25,8 @@ final class TreeBuilder {
     private int[] refs = new int[256];
     private byte[][] separators = new byte[256][];
     private int count;
+
+    /** The separator before the leaf that is being filled. */
     private byte[] separator = new byte[0];
 
     TreeBuilder(TreeNodes nodes) {
@@ -44,7 +51,8 @@ final class TreeBuilder {
     /**
      * Adds a finished leaf.
      *
-     * @param before greater than all keys so far, and not greater than the leaf's first key
+     * @param before the leaf's separator: greater than all keys so far, and not greater than its
+     *     first key
      */
     void addLeaf(byte[] before, int ref) {
         if (leaf.count() > 0) {
@@ -54,7 +62,8 @@ final class TreeBuilder {
     }
 
     /**
-     * Call this before adding keys after {@link #addLeaf}.
+     * Sets the separator for the keys that follow. Call this before adding keys after {@link
+     * #addLeaf}.
      *
      * @param before greater than all keys so far, and not greater than the next one
      */
@@ -62,6 +71,7 @@ final class TreeBuilder {
         if (leaf.count() == 0) {
             separator = before;
         } else {
+            // The keys continue the unfinished leaf, so the separator is not needed.
             LongKeys.release(before, nodes);
         }
     }
@@ -72,6 +82,7 @@ final class TreeBuilder {
         byte[] first = leaf.key(0);
         int prefix = LongKeys.commonPrefix(first, key);
         long keys = leafKeyBytes + key.length + RecordBuffer.varintSize(key.length);
+        // The common prefix is stored only once, and each entry has a slot of 2 bytes.
         return IndexNode.HEADER_BYTES
                 + prefix
                 + keys
@@ -108,6 +119,7 @@ final class TreeBuilder {
         return count == 0 ? 0 : refs[0];
     }
 
+    /** Puts the finished nodes below new branches, which replace them in the list. */
     private void buildLevel() {
         int children = count;
         BranchEntries branch = new BranchEntries();

@@ -3,10 +3,11 @@ package dev.plinth.mvcc.index;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Implements copy-on-write for the nodes of the {@link KeyIndex}. Each node has a <em>stamp</em>,
- * the number of the publication for which it was created. No reader can see a node with the current
- * stamp, so the writer changes and frees it in place. An older node is copied, and freed only after
- * its last reader. Only the writer may use this class.
+ * Implements copy-on-write for the nodes of the {@link KeyIndex}. A <em>publication</em> shows the
+ * writer's changes to readers. Each node has a <em>stamp</em>, the number of the publication for
+ * which it was created. No reader can see a node with the current stamp, so the writer changes and
+ * frees it in place. An older node is copied, and freed only after its last reader. Only the writer
+ * may use this class.
  */
 final class TreeNodes {
     /** A node that would grow beyond this is split in two. */
@@ -32,8 +33,8 @@ final class TreeNodes {
     }
 
     /**
-     * Removes a node or a block of a long key from the tree. If it was published, readers may still
-     * be using it.
+     * Frees a node, or a block of a long key, that has left the tree. If it was published, it is
+     * only freed after its last reader.
      */
     void release(int ref) {
         if (IndexNode.stamp(memory.slab(ref), IndexMemory.offset(ref)) == stamp) {
@@ -43,10 +44,12 @@ final class TreeNodes {
         }
     }
 
+    /** Number of keys below a node that are not deleted. */
     int liveOf(int ref) {
         return IndexNode.live(memory.slab(ref), IndexMemory.offset(ref));
     }
 
+    /** Number of bytes that a node uses. */
     int usedOf(int ref) {
         return IndexNode.used(memory.slab(ref), IndexMemory.offset(ref));
     }
@@ -70,7 +73,7 @@ final class TreeNodes {
         int copy = memory.allocate(used);
         MemorySegment t = memory.slab(copy);
         long p = IndexMemory.offset(copy);
-        // Without the first four bytes, which contain the size of each block.
+        // Skip the first four bytes, in which the allocator keeps the block's size.
         MemorySegment.copy(s, o + 4, t, p + 4, used - 4);
         IndexNode.stamp(t, p, stamp);
         IndexNode.child(t, p, i, child);

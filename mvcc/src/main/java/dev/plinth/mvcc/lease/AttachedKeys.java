@@ -13,7 +13,7 @@ final class AttachedKeys {
 
     /**
      * Attaches a key that has no other lease. Returns false if it was attached to this one already.
-     * Keeps the array.
+     * The array is not copied, so do not change it afterwards.
      */
     boolean attach(Lease lease, byte[] key) {
         ByteKey name = new ByteKey(key);
@@ -25,14 +25,15 @@ final class AttachedKeys {
         }
         if (lease.keys.add(name)) {
             lease.keysChanged(key.length);
-            if (lease.review != null) {
-                lease.review.attached(name, lease.keys.size());
+            if (lease.accessCache != null) {
+                // The next permission check for this lease must include the new key.
+                lease.accessCache.attached(name, lease.keys.size());
             }
         }
         return before == null;
     }
 
-    /** Returns false if the key was not attached to this lease. */
+    /** Detaches a key. Returns false if it was not attached to this lease. */
     boolean detach(Lease lease, byte[] key) {
         ByteKey name = new ByteKey(key);
         if (!lease.keys.remove(name)) {

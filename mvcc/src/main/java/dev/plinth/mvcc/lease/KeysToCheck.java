@@ -9,15 +9,20 @@ import java.util.List;
  */
 public final class KeysToCheck {
     private final List<byte[]> keys;
-    final LeaseAccessCache review;
 
-    /** Tells whether keys were attached after this list was made. */
+    /** The lease's record of who has passed the check. */
+    final LeaseAccessCache accessCache;
+
+    /**
+     * How many attachments the cache had counted when this list was made. A higher count later
+     * means that the list is incomplete.
+     */
     final long attachments;
 
-    KeysToCheck(List<byte[]> keys, LeaseAccessCache review) {
+    KeysToCheck(List<byte[]> keys, LeaseAccessCache accessCache) {
         this.keys = keys;
-        this.review = review;
-        this.attachments = review.attachments();
+        this.accessCache = accessCache;
+        this.attachments = accessCache.attachments();
     }
 
     /** The keys, in any order. */

@@ -19,7 +19,10 @@ final class Lease {
     final long id;
     final long ttlSeconds;
 
-    /** Remaining lifetime according to the last checkpoint; 0 means the full lifetime. */
+    /**
+     * Remaining lifetime according to the last <em>checkpoint</em>, a raft entry that records it
+     * for the next leader; 0 means the full lifetime.
+     */
     long remainingTtlSeconds;
 
     /** When the primary asked for a checkpoint that is not applied yet; {@link #NEVER} if none. */
@@ -36,14 +39,14 @@ final class Lease {
     /** The number of {@link #keys}. */
     volatile int keyCount;
 
-    /** The sum of their lengths. */
+    /** The total length of the {@link #keys}. */
     volatile long keyBytes;
 
     /**
      * Remembers the last user whose permissions for the keys were checked; null before the first
      * check.
      */
-    @Nullable LeaseAccessCache review;
+    @Nullable LeaseAccessCache accessCache;
 
     /** Callbacks to run when the lease is gone or this member is no longer primary. */
     List<Runnable> waiters = new ArrayList<>(0);
@@ -54,7 +57,10 @@ final class Lease {
         this.remainingTtlSeconds = remainingTtlSeconds;
     }
 
-    /** Call this after a change of {@link #keys}. */
+    /**
+     * Updates the count and size after a change of {@link #keys}. {@code addedBytes} is negative
+     * for a removed key.
+     */
     void keysChanged(int addedBytes) {
         long sum = keyBytes + addedBytes;
         keyBytes = sum;
@@ -71,7 +77,10 @@ final class Lease {
         expiryNanos = later(later(nowNanos, lifetimeSeconds() * NANOS_PER_SECOND), extendNanos);
     }
 
-    /** Whether the log has, or may soon have, less than the full lifetime for a new primary. */
+    /**
+     * Whether a checkpoint, applied or only proposed, would give the lease less than its full
+     * lifetime on a new primary.
+     */
     boolean isCheckpointed() {
         return remainingTtlSeconds > 0 || checkpointAskedNanos != NEVER;
     }
@@ -84,13 +93,16 @@ final class Lease {
         return expiryNanos == NEVER ? NEVER : expiryNanos - nowNanos;
     }
 
-    /** Needs no lock. */
+    /**
+     * The whole seconds until the expiry; the granted lifetime if this lessor is not primary. Needs
+     * no lock.
+     */
     long remainingSeconds(long nowNanos) {
         long expiry = expiryNanos;
         return expiry == NEVER ? ttlSeconds : (expiry - nowNanos) / NANOS_PER_SECOND;
     }
 
-    /** Adds two times without overflow. */
+    /** Adds a duration to a time. Returns {@link #NEVER} if the sum overflows. */
     static long later(long nanos, long by) {
         long sum = nanos + by;
         return by > 0 && sum < nanos ? NEVER : sum;

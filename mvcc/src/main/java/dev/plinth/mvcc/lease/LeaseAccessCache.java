@@ -31,7 +31,8 @@ final class LeaseAccessCache {
             return;
         }
         if (attachedSince.size() >= keys) {
-            // The same keys come and go. A check of all keys is now the shorter one.
+            // Many of the listed keys have been detached again, so checking all current keys is now
+            // less work than checking the list.
             forget();
         } else {
             attachedSince.add(key);
@@ -48,11 +49,11 @@ final class LeaseAccessCache {
     }
 
     /**
-     * The keys whose check is still open for the user {@code who}.
+     * Returns the keys that must still be checked for the user {@code who}.
      *
      * @param all the lease's current keys. Those that are no longer attached need no check
      */
-    Stream<ByteKey> open(Object who, Set<ByteKey> all) {
+    Stream<ByteKey> uncheckedKeys(Object who, Set<ByteKey> all) {
         return who.equals(passed) ? attachedSince.stream().filter(all::contains) : all.stream();
     }
 
@@ -61,7 +62,11 @@ final class LeaseAccessCache {
         return attachedSince.isEmpty() && who.equals(passed);
     }
 
-    /** Remembers that {@code who} passed, unless keys were attached during the check. */
+    /**
+     * Remembers that {@code who} passed, unless keys were attached during the check.
+     *
+     * @param attachmentsBefore the result of {@link #attachments()} when the check began
+     */
     void pass(Object who, long attachmentsBefore) {
         if (attachments == attachmentsBefore) {
             forget();

@@ -23,6 +23,7 @@ final class LeaseHeap {
         return size == 0 ? Long.MAX_VALUE : times[0];
     }
 
+    /** The lease that is due first. The heap must not be empty. */
     long earliestId() {
         return ids[0];
     }
@@ -74,6 +75,7 @@ final class LeaseHeap {
         return at;
     }
 
+    /** Moves a lease away from the root as far as its time requires. */
     private void down(int from) {
         int at = from;
         while (true) {

@@ -28,11 +28,18 @@ final class LeaseSchedule {
         this.options = options;
     }
 
-    /** Call this after {@link Lease#refresh}. */
+    /**
+     * Schedules a lease for its expiry time. Call this after {@link Lease#refresh} has changed that
+     * time.
+     */
     void scheduleExpiry(Lease lease) {
         expiries.set(lease.id, lease.expiryNanos);
     }
 
+    /**
+     * Schedules a checkpoint one interval from now, if checkpoints are enabled and the lifetime is
+     * longer than the interval.
+     */
     void scheduleCheckpoint(Lease lease, long nowNanos) {
         long interval = options.checkpointIntervalNanos();
         if (interval <= 0) {
@@ -54,8 +61,11 @@ final class LeaseSchedule {
     }
 
     /**
-     * After a change of leader, many leases may expire at the same time. At most 750 per second
-     * keep their time; the others get more.
+     * Postpones expiries as etcd does, because after a change of leader many leases may expire at
+     * the same time. In each <em>window</em> of about a second, 750 leases keep their time, and the
+     * others get more.
+     *
+     * @param extendNanos the extra time that the new primary has already given to every lease
      */
     void spreadExpiries(Collection<Lease> leases, long extendNanos, long nowNanos) {
         if (leases.size() < SPREAD_FROM_LEASES) {
@@ -65,6 +75,7 @@ final class LeaseSchedule {
         byExpiry.sort(
                 Comparator.<Lease>comparingLong(lease -> lease.expiryNanos)
                         .thenComparingLong(lease -> lease.id));
+        // The bounds of a window are times from now.
         long windowStart = byExpiry.getFirst().remainingNanos(nowNanos);
         long windowEnd = Lease.later(windowStart, NANOS_PER_SECOND);
         long inWindow = 0;
@@ -107,7 +118,8 @@ final class LeaseSchedule {
             if (lease != null) {
                 lease.isReportedExpired = true;
             }
-            // We report the lease again if it is not revoked by then. The time must be after now,
+            // Schedule a retry, in case the lease is not revoked by then. Its time must be after
+            // now,
             // or this loop would find the lease again.
             expiries.set(id, Lease.later(nowNanos, Math.max(1, options.expiredRetryNanos())));
         }
@@ -128,8 +140,8 @@ final class LeaseSchedule {
             if (lease == null || lease.isExpired(nowNanos)) {
                 continue;
             }
-            // Applying the checkpoint sets the next time again. But there may be none, if the lease
-            // was just renewed or the proposal gets lost.
+            // Schedule the next checkpoint now, although applying this one does so too. This one
+            // may never be applied, if the lease was just renewed or the proposal gets lost.
             scheduleCheckpoint(lease, nowNanos);
             long remaining = Math.ceilDiv(lease.remainingNanos(nowNanos), NANOS_PER_SECOND);
             if (remaining < lease.ttlSeconds) {

@@ -3,15 +3,15 @@ package dev.plinth.mvcc.lease;
 import java.util.List;
 
 /**
- * What the leader should propose after it has looked for leases that are due.
+ * The revocations and checkpoints that the leader should propose for the leases that are due.
  *
- * @param term the raft term in which this work is due; the leader of a later term may have renewed
- *     the leases since
+ * @param term the raft term in which this work was found. It is only valid in that term, because
+ *     the leader of a later one may have renewed the leases
  * @param expired leases to revoke, longest overdue first
  * @param checkpoints remaining lifetimes to record
  */
 public record LeaseWork(long term, List<Long> expired, List<LeaseCheckpoint> checkpoints) {
-    public static final LeaseWork NONE = new LeaseWork(0, List.of(), List.of());
+    public static final LeaseWork NONE = new LeaseWork(/* term= */ 0, List.of(), List.of());
 
     /**
      * @deprecated use the canonical constructor
@@ -19,6 +19,6 @@ public record LeaseWork(long term, List<Long> expired, List<LeaseCheckpoint> che
     @Deprecated(since = "0.2.0")
     @SuppressWarnings("InlineMeSuggester")
     public LeaseWork(List<Long> expired, List<LeaseCheckpoint> checkpoints) {
-        this(0, expired, checkpoints);
+        this(/* term= */ 0, expired, checkpoints);
     }
 }

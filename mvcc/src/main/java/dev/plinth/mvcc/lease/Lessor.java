@@ -22,17 +22,19 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Manages leases: their lifetimes, the keys attached to them, and which of them are due.
+ * Manages leases: their lifetimes, the keys attached to them, and which leases are due to be
+ * revoked or checkpointed. A <em>checkpoint</em> records the remaining lifetime in the raft log,
+ * for the next leader.
  *
  * <p>{@link #grant}, {@link #revoke} and {@link #checkpoint} are effects of raft entries. They run
  * on the apply thread and are deterministic; time only affects the local expiry times. Leases only
  * expire on the <em>primary</em> lessor, which is the leader's. Any thread may call the other
  * methods. All times are monotonic nanoseconds passed in by the caller, and never negative.
  *
- * <p>The primary role belongs to a raft term. The apply loop starts it and the raft loop ends it,
- * so we may hear of a term's end before its start. {@link #promote} then does nothing. This
- * prevents a lessor from staying primary after its member lost the leadership, and from expiring
- * leases that are being renewed elsewhere.
+ * <p>The primary role belongs to a raft term. One thread starts it (the apply loop) and another
+ * ends it (the raft loop), so we may hear of a term's end before its start. {@link #promote} then
+ * does nothing. This prevents a lessor from staying primary after its member lost the leadership,
+ * and from expiring leases that are being renewed elsewhere.
  *
  * <p>There is one lock. A copy of a lease's keys, or a change of the role, may hold it for long. So
  * an event loop only uses {@link #tryRenew}, {@link #needsNoCheck} and the methods that take no
@@ -48,7 +50,8 @@ public final class Lessor {
     public static final long LEASE_BYTES = 400;
 
     /**
-     * The estimated heap for an attached key besides its bytes: its name, and entries in two maps.
+     * The estimated heap for an attached key besides its bytes: its wrapper object, and entries in
+     * two maps.
      */
     public static final long KEY_BYTES = 128;
 
@@ -63,13 +66,13 @@ public final class Lessor {
     private final AttachedKeys attachedKeys = new AttachedKeys();
     private final LeaseSchedule schedule;
 
-    /** Written with the lock held. */
+    /** The estimated heap for all leases and their keys. Written with the lock held. */
     private volatile long heapBytes;
 
-    /** Changed with the lock held. */
+    /** The leases by ID. Changed with the lock held, and also read without it. */
     private volatile Map<Long, Lease> leases = new ConcurrentHashMap<>();
 
-    /** Whether the last short wait for the lock was in vain. Only a hint. */
+    /** Whether the last short wait for the lock was in vain. This is only a hint. */
     private volatile boolean isHeldLong;
 
     private Backend backend;
@@ -78,8 +81,10 @@ public final class Lessor {
     /** The term in which leases expire on this member; {@link #NOT_PRIMARY} if there is none. */
     private volatile long primaryTerm = NOT_PRIMARY;
 
-    /** Until then, the previous leader may renew leases without knowing that it was deposed. */
-    private long otherRenewsUntilNanos;
+    /**
+     * Until this time, the previous leader may renew leases without knowing that it was deposed.
+     */
+    private long oldLeaderRenewsUntilNanos;
 
     /** This member no longer leads this term or any earlier one. */
     private long endedTerm;
@@ -103,11 +108,12 @@ public final class Lessor {
      * lessor is not primary afterwards.
      */
     public void recover(Backend newBackend) {
-        List<Runnable> told;
+        List<Runnable> callbacks;
         lock.lock();
         try {
-            told = stopBeingPrimary();
-            // Readers without the lock must not miss a lease that is in both databases.
+            callbacks = stopBeingPrimary();
+            // Fill a new map, so that readers without the lock never miss a lease that is in both
+            // databases.
             Map<Long, Lease> recovered = new ConcurrentHashMap<>();
             attachedKeys.clear();
             backend = newBackend;
@@ -125,14 +131,15 @@ public final class Lessor {
         } finally {
             lock.unlock();
         }
-        told.forEach(Runnable::run);
+        callbacks.forEach(Runnable::run);
     }
 
     /**
      * Grants a lease.
      *
      * @return the granted lifetime in seconds, which may be longer than requested
-     * @throws dev.plinth.mvcc.error.MvccException not found for id 0, too large, or exists
+     * @throws dev.plinth.mvcc.error.MvccException if the ID is 0 ("not found", as in etcd), the
+     *     lifetime is too large, or the lease exists
      */
     public long grant(long id, long ttlSeconds, long nowNanos) {
         if (id == 0) {
@@ -147,11 +154,11 @@ public final class Lessor {
             if (leases.containsKey(id)) {
                 throw Reason.LEASE_EXISTS.exception();
             }
-            Lease lease = new Lease(id, ttl, 0);
+            Lease lease = new Lease(id, ttl, /* remainingTtlSeconds= */ 0);
             leases.put(id, lease);
-            count(LEASE_BYTES);
+            addHeapBytes(LEASE_BYTES);
             if (primaryTerm != NOT_PRIMARY) {
-                lease.refresh(nowNanos, 0);
+                lease.refresh(nowNanos, /* extendNanos= */ 0);
                 schedule.scheduleExpiry(lease);
                 schedule.scheduleCheckpoint(lease, nowNanos);
             }
@@ -178,8 +185,8 @@ public final class Lessor {
             lock.unlock();
         }
         List<byte[]> keys = sorted(attached);
-        // Holding the apply lock makes sure that the lease's record and its keys are in the same
-        // flush.
+        // Take the backend's apply lock, so that the deletions of the lease's record and of its
+        // keys reach the database file together.
         backend.beginMaintenance();
         try {
             // The order determines the sub-revisions, which must be the same on all members.
@@ -188,7 +195,7 @@ public final class Lessor {
         } finally {
             backend.endMaintenance();
         }
-        List<Runnable> told = List.of();
+        List<Runnable> callbacks = List.of();
         lock.lock();
         try {
             Lease lease = leases.remove(id);
@@ -202,13 +209,13 @@ public final class Lessor {
                                     id,
                                     lease.keys.size()));
                 }
-                told = lease.waiters;
-                count(-LEASE_BYTES);
+                callbacks = lease.waiters;
+                addHeapBytes(-LEASE_BYTES);
             }
         } finally {
             lock.unlock();
         }
-        told.forEach(Runnable::run);
+        callbacks.forEach(Runnable::run);
     }
 
     /** An estimate of the heap that the leases and their keys take. Takes no lock. */
@@ -216,7 +223,7 @@ public final class Lessor {
         return heapBytes;
     }
 
-    private void count(long bytes) {
+    private void addHeapBytes(long bytes) {
         long sum = heapBytes + bytes;
         heapBytes = sum;
     }
@@ -230,7 +237,7 @@ public final class Lessor {
                 id,
                 keys -> {
                     try (WriteView txn = store.write()) {
-                        keys.forEach(key -> txn.deleteRange(key, null));
+                        keys.forEach(key -> txn.deleteRange(key, /* end= */ null));
                         txn.end();
                     }
                 });
@@ -247,8 +254,9 @@ public final class Lessor {
                     continue;
                 }
                 lease.remainingTtlSeconds = checkpoint.remainingTtlSeconds();
-                // A renewal's checkpoint (remaining time 0) can overtake the one that we asked for,
-                // which then stays pending. After the retry time, we take it for lost.
+                // Stop waiting for the periodic checkpoint that we asked for, if this is it. A
+                // renewal's checkpoint (remaining time 0) can overtake it, so then we keep waiting,
+                // unless the retry time has passed and we consider it lost.
                 if (lease.remainingTtlSeconds > 0
                         || lease.checkpointAskedNanos <= nowNanos - options.expiredRetryNanos()) {
                     lease.checkpointAskedNanos = Lease.NEVER;
@@ -298,14 +306,17 @@ public final class Lessor {
         lock.lock();
         try {
             if (attachedKeys.attach(require(id), key)) {
-                count(KEY_BYTES + key.length);
+                addHeapBytes(KEY_BYTES + key.length);
             }
         } finally {
             lock.unlock();
         }
     }
 
-    /** Like {@link #attach}, for a lease named in the file. Ignores leases that no longer exist. */
+    /**
+     * Like {@link #attach}, but ignores an unknown lease. A key in the database may name a lease
+     * that no longer exists.
+     */
     public void attachRestored(long id, byte[] key) {
         if (exists(id)) {
             attach(id, key);
@@ -318,7 +329,7 @@ public final class Lessor {
         try {
             Lease lease = leases.get(id);
             if (lease != null && attachedKeys.detach(lease, key)) {
-                count(-KEY_BYTES - key.length);
+                addHeapBytes(-KEY_BYTES - key.length);
             }
         } finally {
             lock.unlock();
@@ -353,14 +364,16 @@ public final class Lessor {
         record Renewed(long ttlSeconds) implements Renewal {}
 
         /**
-         * The lease has expired and is being revoked. Ask again when {@code settled} runs. It runs
-         * once, on another thread, when the lease is gone or this member is no longer primary.
+         * The lease has expired and is being revoked. Ask again when the callback {@code settled},
+         * which was passed with the renewal, runs. It runs once, on another thread, when the lease
+         * is gone or this member is no longer primary.
          */
         record Expired() implements Renewal {}
 
         /**
-         * Before the renewal, the caller must propose a checkpoint with the full lifetime. Once it
-         * is applied, ask again.
+         * An earlier checkpoint has recorded a shorter lifetime. Before the renewal, the caller
+         * must propose this checkpoint, which restores the full lifetime. Once it is applied, ask
+         * again.
          */
         record NeedsCheckpoint(LeaseCheckpoint checkpoint) implements Renewal {}
     }
@@ -368,7 +381,8 @@ public final class Lessor {
     /**
      * Renews a lease. Only works on the primary.
      *
-     * @param settled only used if the result is {@link Renewal.Expired}
+     * @param settled runs when it is time to ask again, but only if the result is {@link
+     *     Renewal.Expired}
      * @throws dev.plinth.mvcc.error.MvccException not found, or not primary
      */
     public Renewal renew(long id, long nowNanos, Runnable settled) {
@@ -382,7 +396,7 @@ public final class Lessor {
 
     /** Like {@link #renew}, but does nothing and returns null if that would have to wait long. */
     public @Nullable Renewal tryRenew(long id, long nowNanos, Runnable settled) {
-        if (!locksSoon()) {
+        if (!tryLockBriefly()) {
             return null;
         }
         try {
@@ -397,15 +411,18 @@ public final class Lessor {
             throw Reason.NOT_PRIMARY_LESSOR.exception();
         }
         Lease lease = require(id);
-        // The caller's time may be older than that of a round which got the lock first.
+        // Check the flag too: round() may have reported the lease as expired, with a later time
+        // than the caller's, before we got the lock.
         if (lease.isReportedExpired || lease.isExpired(nowNanos)) {
             lease.waiters.add(settled);
             return new Renewal.Expired();
         }
         if (lease.isCheckpointed() && options.checkpointIntervalNanos() > 0) {
-            return new Renewal.NeedsCheckpoint(new LeaseCheckpoint(id, 0));
+            return new Renewal.NeedsCheckpoint(
+                    new LeaseCheckpoint(id, /* remainingTtlSeconds= */ 0));
         }
-        lease.refresh(Math.max(nowNanos, otherRenewsUntilNanos), 0);
+        // Do not end the lease earlier than a renewal by the previous leader may have promised.
+        lease.refresh(Math.max(nowNanos, oldLeaderRenewsUntilNanos), /* extendNanos= */ 0);
         schedule.scheduleExpiry(lease);
         return new Renewal.Renewed(lease.ttlSeconds);
     }
@@ -414,7 +431,7 @@ public final class Lessor {
      * Tries to take the lock with a short wait, and returns whether it got it. While another thread
      * holds it for long, only the first caller waits, or the short waits would add up.
      */
-    private boolean locksSoon() {
+    private boolean tryLockBriefly() {
         boolean wasHeldLong = isHeldLong;
         boolean isLocked;
         try {
@@ -426,6 +443,7 @@ public final class Lessor {
             Thread.currentThread().interrupt();
             return false;
         }
+        // Write the volatile hint only if it was wrong.
         if (wasHeldLong == isLocked) {
             isHeldLong = !isLocked;
         }
@@ -437,7 +455,10 @@ public final class Lessor {
         return leases.containsKey(id);
     }
 
-    /** Lifetime and keys; null if the lease does not exist. Takes the lock only for the keys. */
+    /**
+     * Returns a lease's lifetime and, if asked, its keys; null if the lease does not exist. Takes
+     * the lock only for the keys.
+     */
     public @Nullable LeaseTimeToLive timeToLive(long id, boolean withKeys, long nowNanos) {
         if (!withKeys) {
             Lease lease = leases.get(id);
@@ -530,13 +551,14 @@ public final class Lessor {
             if (lease == null) {
                 return new KeysToCheck(List.of(), new LeaseAccessCache());
             }
-            LeaseAccessCache review = lease.review;
-            if (review == null) {
-                review = new LeaseAccessCache();
-                lease.review = review;
+            LeaseAccessCache accessCache = lease.accessCache;
+            if (accessCache == null) {
+                accessCache = new LeaseAccessCache();
+                lease.accessCache = accessCache;
             }
             return new KeysToCheck(
-                    review.open(who, lease.keys).map(ByteKey::bytes).toList(), review);
+                    accessCache.uncheckedKeys(who, lease.keys).map(ByteKey::bytes).toList(),
+                    accessCache);
         } finally {
             lock.unlock();
         }
@@ -551,11 +573,11 @@ public final class Lessor {
         if (lease == null || lease.keyCount == 0) {
             return true;
         }
-        if (!locksSoon()) {
+        if (!tryLockBriefly()) {
             return false;
         }
         try {
-            return lease.review != null && lease.review.covers(who);
+            return lease.accessCache != null && lease.accessCache.covers(who);
         } finally {
             lock.unlock();
         }
@@ -565,7 +587,7 @@ public final class Lessor {
     public void passed(Object who, KeysToCheck checked) {
         lock.lock();
         try {
-            checked.review.pass(who, checked.attachments);
+            checked.accessCache.pass(who, checked.attachments);
         } finally {
             lock.unlock();
         }
@@ -585,11 +607,11 @@ public final class Lessor {
     /**
      * Makes this lessor primary, because its member leads the term. All leases get their full
      * lifetime (or the one from the last checkpoint) plus {@code extendNanos}, and a renewal within
-     * that time does not shorten any of them.
+     * that extra time does not shorten any of them.
      *
-     * <p>Does nothing if {@link #demote} has already ended that term, nor a second time in the same
-     * term: the revocation of an expired lease may be on its way, and must not be overtaken by a
-     * renewal.
+     * <p>Does nothing if {@link #demote} has already ended that term. A second call in the same
+     * term does nothing either, because the revocation of an expired lease may be on its way, and
+     * must not be overtaken by a renewal.
      */
     public void promote(long term, long extendNanos, long nowNanos) {
         lock.lock();
@@ -598,7 +620,7 @@ public final class Lessor {
                 return;
             }
             primaryTerm = term;
-            otherRenewsUntilNanos = Lease.later(nowNanos, extendNanos);
+            oldLeaderRenewsUntilNanos = Lease.later(nowNanos, extendNanos);
             for (Lease lease : leases.values()) {
                 lease.isReportedExpired = false;
                 lease.refresh(nowNanos, extendNanos);
@@ -620,21 +642,22 @@ public final class Lessor {
     }
 
     /**
-     * This member no longer leads the term or any earlier one. Leases no longer expire here, and
-     * waiting renewals get their callback.
+     * Notes that this member no longer leads the term or any earlier one. Unless it is already
+     * primary in a later term, leases no longer expire here, and waiting renewals get their
+     * callback.
      */
     public void demote(long term) {
-        List<Runnable> told = List.of();
+        List<Runnable> callbacks = List.of();
         lock.lock();
         try {
             endedTerm = Math.max(endedTerm, term);
             if (primaryTerm <= endedTerm) {
-                told = stopBeingPrimary();
+                callbacks = stopBeingPrimary();
             }
         } finally {
             lock.unlock();
         }
-        told.forEach(Runnable::run);
+        callbacks.forEach(Runnable::run);
     }
 
     /**
@@ -654,21 +677,25 @@ public final class Lessor {
         }
     }
 
+    /**
+     * Stops all expiry. Returns the callbacks of waiting renewals, which the caller must run after
+     * it has released the lock.
+     */
     private List<Runnable> stopBeingPrimary() {
         primaryTerm = NOT_PRIMARY;
         schedule.clear();
-        List<Runnable> told = new ArrayList<>();
+        List<Runnable> callbacks = new ArrayList<>();
         for (Lease lease : leases.values()) {
             lease.expiryNanos = Lease.NEVER;
             lease.isReportedExpired = false;
             lease.checkpointAskedNanos = Lease.NEVER;
-            told.addAll(lease.waiters);
+            callbacks.addAll(lease.waiters);
             lease.waiters = new ArrayList<>(0);
         }
-        return told;
+        return callbacks;
     }
 
-    /** Takes no lock. */
+    /** Whether leases expire on this member. Takes no lock. */
     public boolean isPrimary() {
         return primaryTerm != NOT_PRIMARY;
     }

@@ -3,8 +3,10 @@ package dev.plinth.mvcc.lease;
 import java.util.function.BooleanSupplier;
 
 /**
- * Settings of a lessor. It looks for due leases periodically, in rounds. A checkpoint records how
- * long a lease still lives, so that the next leader does not start with the full lifetime.
+ * Settings of a lessor, which manages leases. The lessor looks for due leases periodically, in
+ * rounds, and reports them to the server, which proposes their revocation or a checkpoint. A
+ * checkpoint records how long a lease still lives, so that the next leader does not start with the
+ * full lifetime.
  *
  * @param minTtlSeconds minimum lifetime; shorter requests get this one
  * @param expiredRetryNanos how long to wait before reporting an expired lease again that was not
@@ -12,7 +14,7 @@ import java.util.function.BooleanSupplier;
  * @param revokesPerRound maximum number of leases that one round reports
  * @param checkpointIntervalNanos time between two checkpoints of a lease; 0 for no checkpoints
  * @param persistsCheckpoints whether to write the remaining lifetimes of a checkpoint to the
- *     database; asked before each
+ *     database; asked each time checkpoints are applied
  */
 public record LessorOptions(
         long minTtlSeconds,
@@ -38,7 +40,12 @@ public record LessorOptions(
      * limit of a request), 500 leases per round, no checkpoints.
      */
     public static final LessorOptions DEFAULT =
-            new LessorOptions(2, 7_000_000_000L, 500, 0, () -> false);
+            new LessorOptions(
+                    /* minTtlSeconds= */ 2,
+                    /* expiredRetryNanos= */ 7_000_000_000L,
+                    /* revokesPerRound= */ 500,
+                    /* checkpointIntervalNanos= */ 0,
+                    /* persistsCheckpoints= */ () -> false);
 
     /**
      * @deprecated use the canonical constructor

@@ -17,21 +17,26 @@ final class NamespaceQuota {
         this.limits = limits;
     }
 
-    /** Do not change the array. */
+    /** The key prefix. Do not change the array. */
     byte[] prefix() {
         return prefix;
     }
 
-    void limits(QuotaLimits changed) {
-        limits = changed;
+    void limits(QuotaLimits newLimits) {
+        limits = newLimits;
     }
 
+    /**
+     * Adds to the usage; negative numbers reduce it. Only one thread writes, so this need not be
+     * atomic.
+     */
     void add(long bytesMore, long keysMore) {
         long bytesNow = bytes;
         long keysNow = keys;
         bytes = bytesNow + bytesMore;
         keys = keysNow + keysMore;
-        // Only in tests: all members count alike, so a check would stop the whole cluster.
+        // This is an assert, which only tests enable. All members count alike, so a failing check
+        // in production would stop the whole cluster.
         assert bytes >= 0 && keys >= 0 : this;
     }
 

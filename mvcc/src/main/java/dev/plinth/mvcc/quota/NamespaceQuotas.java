@@ -16,10 +16,10 @@ import org.jspecify.annotations.Nullable;
  * {@code /plinth/quota/} never count, so it is always possible to raise a limit. A changed quota
  * applies from the next transaction on.
  *
- * <p><b>What counts.</b> Live keys, and the size of their key and current value. With nested
- * prefixes, a key counts for each of them. History does not count, so compactions have no effect.
- * This means that the counts depend only on the live keys. Every member gets the same counts, and
- * computes them again after a start or a snapshot from the leader.
+ * <p><b>What counts.</b> A quota counts the live keys, and the size of their key and current value.
+ * With nested prefixes, a key counts for each of them. History does not count, so compactions have
+ * no effect. This means that the counts depend only on the live keys. Every member gets the same
+ * counts, and computes them again after a start or a snapshot from the leader.
  *
  * <p><b>Cost.</b> Without quotas, each change reads one volatile field. With quotas, a change below
  * a limited prefix looks up the size of the old value. Counting visits every live key below the
@@ -34,7 +34,7 @@ public final class NamespaceQuotas {
     /** The heap that a quota takes besides its prefix. */
     public static final long QUOTA_BYTES = 160;
 
-    private static final byte[] SPACE_BYTES = SPACE.getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] QUOTA_KEY_PREFIX = SPACE.getBytes(StandardCharsets.US_ASCII);
 
     private static final long UNSETTLED = -1;
 
@@ -50,7 +50,7 @@ public final class NamespaceQuotas {
 
     /** Whether a key defines a quota. */
     public static boolean isQuotaKey(byte[] key) {
-        return QuotaTable.startsWith(key, SPACE_BYTES);
+        return QuotaTable.startsWith(key, QUOTA_KEY_PREFIX);
     }
 
     /** Whether there are no quotas. */
@@ -69,8 +69,9 @@ public final class NamespaceQuotas {
     }
 
     /**
-     * The revision that the counts belong to, or an invalid number while a transaction changes
-     * them. If this is the same before and after reading the counts, they belong to that revision.
+     * The revision that the counts belong to, or -1 while a transaction changes them. It is only
+     * maintained while there are quotas. If this is the same before and after reading the counts,
+     * they belong to that revision.
      */
     public long settledRevision() {
         return settledRevision;
@@ -92,12 +93,17 @@ public final class NamespaceQuotas {
         return !now.isEmpty() && covering(now, key) != QuotaTable.NONE;
     }
 
+    /**
+     * Position in the table of the longest prefix for which a key counts. The table's parent links
+     * lead from there to the shorter ones.
+     */
     private static int covering(QuotaTable now, byte[] key) {
         return isQuotaKey(key) ? QuotaTable.NONE : now.covering(key);
     }
 
     /**
-     * The first prefix, longest first, whose limit would be exceeded if the size of a key changed.
+     * Finds the longest prefix whose limit would be exceeded if the size of a key changed. Returns
+     * null if there is none.
      *
      * @param before its current size in bytes; {@link LiveKeys#ABSENT} if it does not exist
      * @param after its new size
@@ -150,8 +156,8 @@ public final class NamespaceQuotas {
     }
 
     /**
-     * Applies the changed quotas. Call this at the end of such a transaction, before it becomes
-     * visible.
+     * Puts the changed quota keys into effect. Call this at the end of a transaction for which
+     * {@link #isTouched} is true, before it becomes visible.
      */
     public void settle(LiveKeys state) {
         for (byte[] key : touched) {
@@ -172,6 +178,7 @@ public final class NamespaceQuotas {
         return value == null ? null : QuotaLimits.parse(value);
     }
 
+    /** Creates or changes the quota of a prefix, or removes it if {@code limits} is null. */
     private void set(byte[] prefix, @Nullable QuotaLimits limits, LiveKeys state) {
         List<NamespaceQuota> quotas = new ArrayList<>(table.all());
         NamespaceQuota known =
@@ -187,7 +194,7 @@ public final class NamespaceQuotas {
             quotas.remove(known);
         } else if (limits != null) {
             NamespaceQuota quota = new NamespaceQuota(prefix, limits);
-            count(prefix, state, (_, size) -> quota.add(size, 1));
+            visitCountedKeys(prefix, state, (_, size) -> quota.add(size, /* keysMore= */ 1));
             quotas.add(quota);
         } else {
             return;
@@ -200,7 +207,7 @@ public final class NamespaceQuotas {
         settledRevision = UNSETTLED;
         touched.clear();
         List<byte[]> quotaKeys = new ArrayList<>();
-        state.visit(SPACE_BYTES, endOf(SPACE_BYTES), (key, _) -> quotaKeys.add(key));
+        state.visit(QUOTA_KEY_PREFIX, endOf(QUOTA_KEY_PREFIX), (key, _) -> quotaKeys.add(key));
         List<NamespaceQuota> quotas = new ArrayList<>();
         for (byte[] key : quotaKeys) {
             QuotaLimits limits = limitsOf(key, state);
@@ -210,9 +217,10 @@ public final class NamespaceQuotas {
         }
         QuotaTable restored = new QuotaTable(quotas);
         for (int i = 0; i < quotas.size(); i++) {
-            // Visiting the keys of a prefix also counts them for all longer prefixes.
+            // Visit only the outermost prefixes. That also counts their keys for the nested ones.
             if (restored.parent(i) == QuotaTable.NONE) {
-                count(restored.at(i).prefix(), state, (key, size) -> add(restored, key, size));
+                visitCountedKeys(
+                        restored.at(i).prefix(), state, (key, size) -> add(restored, key, size));
             }
         }
         table = restored;
@@ -220,11 +228,11 @@ public final class NamespaceQuotas {
 
     private static void add(QuotaTable to, byte[] key, long size) {
         for (int i = to.covering(key); i != QuotaTable.NONE; i = to.parent(i)) {
-            to.at(i).add(size, 1);
+            to.at(i).add(size, /* keysMore= */ 1);
         }
     }
 
-    private static void count(byte[] prefix, LiveKeys state, LiveKeys.Visitor visitor) {
+    private static void visitCountedKeys(byte[] prefix, LiveKeys state, LiveKeys.Visitor visitor) {
         state.visit(
                 prefix,
                 endOf(prefix),
@@ -236,7 +244,7 @@ public final class NamespaceQuotas {
     }
 
     private static byte[] prefixOf(byte[] quotaKey) {
-        return Arrays.copyOfRange(quotaKey, SPACE_BYTES.length, quotaKey.length);
+        return Arrays.copyOfRange(quotaKey, QUOTA_KEY_PREFIX.length, quotaKey.length);
     }
 
     /** The first key after all keys with a prefix; empty if there is none. */

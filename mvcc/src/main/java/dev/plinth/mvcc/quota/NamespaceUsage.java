@@ -6,7 +6,7 @@ import java.util.Locale;
 /**
  * The usage and limits of a key prefix that has a quota, at one moment.
  *
- * @param prefix do not change the array
+ * @param prefix the key prefix; do not change the array
  * @param bytes size of the live keys and their values, without history and overhead
  * @param keys number of live keys
  */
@@ -14,8 +14,8 @@ import java.util.Locale;
 public record NamespaceUsage(byte[] prefix, long bytes, long keys, QuotaLimits limits) {
 
     /**
-     * Whether this increase would exceed a limit. A decrease never does, and neither does no
-     * change.
+     * Whether this change would exceed a limit. Only growth can, even if the usage is already above
+     * the limit.
      */
     boolean exceededBy(long bytesMore, long keysMore) {
         return bytesExceededBy(bytesMore) || isAbove(keys, keysMore, limits.keysMax());

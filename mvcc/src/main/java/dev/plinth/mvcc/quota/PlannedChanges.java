@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Computes the effect of a transaction on the prefix quotas, so that it can be rejected beforehand,
- * without changing anything. Deletions make room for puts in the same transaction. One thread; a
- * view of the store must stay open meanwhile.
+ * without changing anything. Deletions make room for puts in the same transaction. Only one thread
+ * may use it, and the view of the store that it reads must stay open meanwhile.
  */
 public final class PlannedChanges {
     private final QuotaTable table;
@@ -19,12 +19,14 @@ public final class PlannedChanges {
     private final TreeMap<byte[], Long> sizes = new TreeMap<>(Arrays::compareUnsigned);
 
     /**
-     * The deleted intervals, which do not overlap, from start to end. An empty end means no upper
-     * bound. Only the intervals are kept, because their keys may be too many for the heap.
+     * Maps the start of each deleted interval to its end. The intervals do not overlap. An empty
+     * end means no upper bound. Only the intervals are kept, because their keys may be too many for
+     * the heap.
      */
     private final TreeMap<byte[], byte[]> deleted = new TreeMap<>(Arrays::compareUnsigned);
 
-    // What deleting the stored keys in them adds to each quota's usage.
+    // How deleting the stored keys in these intervals changes each quota's usage, by the quota's
+    // position in the table. The numbers are 0 or negative.
     private final long[] bytesByDeletions;
     private final long[] keysByDeletions;
 
@@ -54,29 +56,31 @@ public final class PlannedChanges {
                 end,
                 (found, size) -> {
                     if (!isDeleted(found)) {
-                        count(found, size, LiveKeys.ABSENT, bytesByDeletions, keysByDeletions);
+                        addChange(found, size, LiveKeys.ABSENT, bytesByDeletions, keysByDeletions);
                     }
                 });
-        // Earlier puts of the same transaction, whose keys may not exist in the store yet.
-        interval(key, end).clear();
+        // Forget the earlier puts of this transaction that the deletion covers.
+        putsIn(key, end).clear();
+        // The interval of a single key ends at that key followed by a zero byte.
         addDeleted(key, end == null ? Arrays.copyOf(key, key.length + 1) : end);
     }
 
+    /** Adds an interval to {@link #deleted}, merged with the intervals that it overlaps. */
     private void addDeleted(byte[] key, byte[] end) {
         if (!isBefore(key, end)) {
             return;
         }
         byte[] start = isDeleted(key) ? deleted.floorEntry(key).getKey() : key;
-        byte[] last = end;
+        byte[] mergedEnd = end;
         for (Map.Entry<byte[], byte[]> next = deleted.ceilingEntry(start);
-                next != null && isBefore(next.getKey(), last);
+                next != null && isBefore(next.getKey(), mergedEnd);
                 next = deleted.ceilingEntry(start)) {
-            if (last.length > 0 && isBefore(last, next.getValue())) {
-                last = next.getValue();
+            if (mergedEnd.length > 0 && isBefore(mergedEnd, next.getValue())) {
+                mergedEnd = next.getValue();
             }
             deleted.remove(next.getKey());
         }
-        deleted.put(start, last);
+        deleted.put(start, mergedEnd);
     }
 
     private boolean isDeleted(byte[] key) {
@@ -88,7 +92,11 @@ public final class PlannedChanges {
         return end.length == 0 || Arrays.compareUnsigned(key, end) < 0;
     }
 
-    private void count(byte[] key, long before, long after, long[] bytesMore, long[] keysMore) {
+    /**
+     * Adds the change of one key to {@code bytesMore} and {@code keysMore}, at the position of each
+     * quota that covers it. A negative size means that the key does not exist.
+     */
+    private void addChange(byte[] key, long before, long after, long[] bytesMore, long[] keysMore) {
         if (NamespaceQuotas.isQuotaKey(key)) {
             return;
         }
@@ -98,7 +106,7 @@ public final class PlannedChanges {
         }
     }
 
-    private SortedMap<byte[], Long> interval(byte[] key, byte @Nullable [] end) {
+    private SortedMap<byte[], Long> putsIn(byte[] key, byte @Nullable [] end) {
         if (end == null) {
             return sizes.subMap(key, true, key, true);
         } else if (end.length == 0) {
@@ -108,13 +116,16 @@ public final class PlannedChanges {
         return sizes.subMap(key, Arrays.compareUnsigned(key, end) < 0 ? end : key);
     }
 
-    /** The first prefix in key order whose limit would be exceeded; null if there is none. */
+    /**
+     * Finds the first prefix in key order whose limit the planned changes would exceed; null if
+     * there is none.
+     */
     public @Nullable QuotaExcess excess() {
         long[] bytesMore = bytesByDeletions.clone();
         long[] keysMore = keysByDeletions.clone();
         sizes.forEach((key, after) -> {
             long before = isDeleted(key) ? LiveKeys.ABSENT : state.sizeOf(key);
-            count(key, before, after, bytesMore, keysMore);
+            addChange(key, before, after, bytesMore, keysMore);
         });
         for (int i = 0; i < bytesMore.length; i++) {
             NamespaceUsage usage = table.at(i).usage();

@@ -4,7 +4,8 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The value of a quota key: {@code bytes=N}, {@code keys=N} or both, separated by whitespace. A
+ * The limits for the keys below a prefix. They are stored as the value of a key below {@code
+ * /plinth/quota/}, as the text {@code bytes=N}, {@code keys=N} or both, separated by whitespace. A
  * number may end in {@code Ki}, {@code Mi}, {@code Gi} or {@code Ti}.
  *
  * @param bytesMax maximum size of all keys and values below the prefix; {@link #NONE} for no limit
@@ -41,6 +42,9 @@ public record QuotaLimits(long bytesMax, long keysMax) {
         return new QuotaLimits(bytes, keys);
     }
 
+    /**
+     * Parses a number with an optional suffix. Returns {@link #NONE} if it is invalid or too large.
+     */
     private static long number(String text) {
         int digits = text.length();
         int shift = 0;
@@ -52,7 +56,7 @@ public record QuotaLimits(long bytesMax, long keysMax) {
             digits -= 2;
             shift = 10 * (suffix + 1);
         }
-        if (digits == 0 || digits > 18) {
+        if (digits == 0 || digits > 18) { // 18 digits cannot overflow a long
             return NONE;
         }
         long number = 0;

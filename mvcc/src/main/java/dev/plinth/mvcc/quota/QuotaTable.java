@@ -4,12 +4,12 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The prefixes with a quota, sorted. Each one refers to its longest proper prefix in the table.
- * Immutable. Finding all prefixes of a key takes one binary search and a walk along these
- * references.
+ * A sorted, immutable table of the key prefixes that have a quota. Each one refers to its
+ * <em>parent</em>, its longest proper prefix in the table. Finding all prefixes of a key takes one
+ * binary search and a walk along these references.
  */
 final class QuotaTable {
-    /** There is no such prefix. */
+    /** The position that stands for "no such prefix". */
     static final int NONE = -1;
 
     static final QuotaTable EMPTY = new QuotaTable(List.of());
@@ -47,7 +47,7 @@ final class QuotaTable {
         return quotas[i];
     }
 
-    /** The longest prefix that a key starts with; {@link #NONE} if there is none. */
+    /** Position of the longest prefix that a key starts with; {@link #NONE} if there is none. */
     int covering(byte[] key) {
         int low = 0;
         int high = quotas.length;
@@ -62,7 +62,9 @@ final class QuotaTable {
         return covering(low - 1, key);
     }
 
-    /** The next shorter prefix; {@link #NONE} if there is none. */
+    /**
+     * Position of the parent of the prefix at position {@code i}; {@link #NONE} if there is none.
+     */
     int parent(int i) {
         return parents[i];
     }

@@ -30,7 +30,11 @@ import org.jspecify.annotations.Nullable;
 public final class Epochs {
 
     private static final int SLOTS = 128;
+
+    /** Only every eighth array element is a slot, so that each slot has a cache line of its own. */
     private static final int SPACING = 8;
+
+    /** The value of a slot without a reader. Other slots contain the pinned epoch. */
     private static final long FREE = Long.MAX_VALUE;
 
     private static final class Table {
@@ -47,8 +51,8 @@ public final class Epochs {
     private final AtomicLong current = new AtomicLong();
     private final Table first = new Table();
 
-    /** The thread that waits for readers to finish. */
-    private volatile @Nullable Semaphore unpinned;
+    /** Gets a permit at each unpin while a thread is in {@link #awaitUnpinned}; null otherwise. */
+    private volatile @Nullable Semaphore unpinSignal;
 
     /** The epoch of the newest published state. */
     public long current() {
@@ -93,9 +97,9 @@ public final class Epochs {
         if (table.slots.getAndSet(slot * SPACING, FREE) == FREE) {
             throw new IllegalStateException("ticket " + ticket + " is not pinned");
         }
-        Semaphore told = unpinned;
-        if (told != null) {
-            told.release();
+        Semaphore wakeUp = unpinSignal;
+        if (wakeUp != null) {
+            wakeUp.release();
         }
     }
 
@@ -130,13 +134,13 @@ public final class Epochs {
      * @return false if no reader finished within that time
      */
     public boolean awaitUnpinned(long limit, TimeUnit unit) {
-        Semaphore told = new Semaphore(0);
-        unpinned = told;
+        Semaphore wakeUp = new Semaphore(0);
+        unpinSignal = wakeUp;
         boolean isInterrupted = false;
         try {
             while (isPinned()) {
                 try {
-                    if (!told.tryAcquire(limit, unit)) {
+                    if (!wakeUp.tryAcquire(limit, unit)) {
                         return !isPinned();
                     }
                 } catch (InterruptedException e) {
@@ -145,13 +149,14 @@ public final class Epochs {
             }
             return true;
         } finally {
-            unpinned = null;
+            unpinSignal = null;
             if (isInterrupted) {
                 Thread.currentThread().interrupt();
             }
         }
     }
 
+    /** Returns the table after this one, and creates it if there is none. */
     private Table nextTable(Table table) {
         Table next = table.next;
         if (next != null) {

@@ -21,9 +21,11 @@ public final class FileUsage {
     private FileUsage() {}
 
     /**
-     * Reads the key bucket. Needs up to 32 bytes of memory for each key below the prefix.
+     * Measures the file's bucket {@code key}, which has an entry for each stored revision. Needs up
+     * to 32 bytes of memory for each key that {@code levels} covers.
      *
-     * @param limit how many groups to name at most
+     * @param levels which keys to measure, and how to group them into prefixes
+     * @param limit how many prefixes to name at most
      * @param progress receives from time to time how many bytes were read
      * @throws StoreCorruptedException if the file is no database of etcd, or an entry is damaged
      */
@@ -34,29 +36,31 @@ public final class FileUsage {
             throw new StoreCorruptedException("there is no bucket key");
         }
         Cursor cursor = bucket.cursor();
+        // An empty store has revision 1.
         long revision = cursor.last() ? RevisionKey.mainOf(cursor.keyBytes()) : 1;
         return UsageTally.of(levels, limit, revision, tally -> scan(cursor, tally, progress));
     }
 
     private static void scan(Cursor cursor, UsageTally tally, LongConsumer progress) {
         SeenKeys seen = new SeenKeys();
-        ByteView name = new ByteView();
+        ByteView revisionKey = new ByteView();
         ByteView value = new ByteView();
         KeyValueView pair = new KeyValueView();
         long entries = 0;
         long bytes = 0;
         for (boolean more = cursor.last(); more; more = cursor.previous()) {
-            cursor.key(name);
+            cursor.key(revisionKey);
             cursor.value(value);
-            RevisionKey.check(name.segment(), name.offset(), name.length());
+            RevisionKey.check(revisionKey.segment(), revisionKey.offset(), revisionKey.length());
             byte[] key = pair.wrap(value.segment(), value.offset(), value.length()).key();
             if (tally.wants(key)) {
                 boolean isNewest = seen.add(key);
                 boolean isDeletion =
-                        RevisionKey.isTombstone(name.segment(), name.offset(), name.length());
-                tally.add(key, pair.valueLength(), isNewest && !isDeletion);
+                        RevisionKey.isTombstone(
+                                revisionKey.segment(), revisionKey.offset(), revisionKey.length());
+                tally.add(key, pair.valueLength(), /* isLive= */ isNewest && !isDeletion);
             }
-            bytes += name.length() + value.length();
+            bytes += revisionKey.length() + value.length();
             if (++entries % ENTRIES_PER_REPORT == 0) {
                 progress.accept(bytes);
             }
@@ -101,7 +105,7 @@ public final class FileUsage {
             return slot;
         }
 
-        /** Never 0, which marks a free slot. */
+        /** Hashes a key. The result is never 0, which marks a free slot. */
         private static long hash(byte[] key) {
             long hash = key.length * 0xC2B2AE3D27D4EB4FL;
             for (byte b : key) {

@@ -48,12 +48,16 @@ public final class PrefixLevels {
         return prefix.length + NAME_BYTES_MAX;
     }
 
-    /** The group of a key that begins with the prefix. It is a prefix of the key. */
+    /**
+     * Returns the name of a key's group, which is a beginning of that key. The key must begin with
+     * the prefix.
+     */
     public byte[] groupOf(byte[] key) {
         int limit = Math.min(key.length, relevantBytes());
         int end = limit;
         int levels = 0;
-        // A slash directly after the prefix ends no level, so "/a" and "/a/" group alike.
+        // A slash directly after the prefix ends no level, so the prefixes "/a" and "/a/" group
+        // keys alike.
         for (int at = prefix.length + 1; at < limit && levels < depth; at++) {
             if (key[at] == '/') {
                 levels++;

@@ -8,7 +8,7 @@ package dev.plinth.mvcc.usage;
  * @param keys number of live keys
  * @param liveBytes size of the live keys with their newest values
  * @param oldRevisions number of replaced values and deletions that no compaction has removed yet
- * @param historyBytes their size
+ * @param historyBytes size of these old revisions
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 public record PrefixUsage(

@@ -3,7 +3,7 @@ package dev.plinth.mvcc.usage;
 import java.util.List;
 
 /**
- * The space that the keys below a prefix take.
+ * The space that the keys below a prefix take, in groups of keys that share a longer prefix.
  *
  * @param revision the revision that was measured
  * @param largest the largest groups, largest first, with exact figures

@@ -10,7 +10,7 @@ import java.util.function.ToLongFunction;
 
 /**
  * Sums up the space of stored revisions per group of keys ({@link PrefixLevels}), in bounded
- * memory, to show which prefixes fill a database. One thread.
+ * memory, to show which prefixes fill a database. Only one thread may use it.
  *
  * <p>If there are more than {@value #GROUPS_MAX} groups, a first pass only finds the large ones,
  * with the algorithm of Misra and Gries, and a second pass counts those. So every figure is exact,
@@ -21,7 +21,7 @@ public final class UsageTally {
     public static final int GROUPS_MAX = 16_384;
 
     /**
-     * Reads the revisions.
+     * The source of the stored revisions.
      *
      * @param <X> how reading fails
      */
@@ -59,7 +59,10 @@ public final class UsageTally {
     private final PrefixLevels levels;
     private final Map<ByteKey, Sums> groups = new HashMap<>();
     private Sums total = new Sums();
+
+    /** Whether the first pass has dropped groups, so that its sums may be incomplete. */
     private boolean hasDropped;
+
     private boolean isSecondPass;
 
     private UsageTally(PrefixLevels levels) {
@@ -87,7 +90,7 @@ public final class UsageTally {
 
     /** Whether {@link #add} counts this key. A scan can skip the others. */
     public boolean wants(byte[] key) {
-        // A restore with --bump-revision stores an entry without a key.
+        // Skip the entry without a key that a restore with --bump-revision stores.
         return key.length > 0 && levels.covers(key);
     }
 
@@ -118,6 +121,10 @@ public final class UsageTally {
         group.add(bytes, isLive);
     }
 
+    /**
+     * Makes room as Misra and Gries do: subtracts the median weight from all groups, and drops
+     * those with no weight left.
+     */
     private void dropSmallerHalf() {
         long[] weights = groups.values().stream().mapToLong(sums -> sums.weight).sorted().toArray();
         long median = weights[weights.length / 2];

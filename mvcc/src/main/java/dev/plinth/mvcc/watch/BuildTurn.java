@@ -9,14 +9,14 @@ import java.util.function.IntSupplier;
 
 /**
  * Limits the heap that the {@link WatchHub}s of several stores in one process use together to build
- * watch events from history. Any thread.
+ * watch events from history. Any thread may call it.
  *
  * <p>A <em>long revision</em> has so many events that it needs much heap. The hubs build those one
- * at a time, in the order in which they ask: only the hub that has the <em>turn</em> may. It has
- * the turn only within one call of {@link WatchHub#doWork}, so no client can prolong it.
+ * at a time, in the order in which they ask: only the hub that has the <em>turn</em> may build one.
+ * It has the turn only within one call of {@link WatchHub#doWork}, so no client can prolong it.
  *
- * <p>A hub reads all other revisions in <em>rounds</em> of a few MiB. A semaphore limits how many
- * hubs run a round at a time.
+ * <p>All other revisions are <em>short</em>, and a hub reads them in <em>rounds</em> of a few MiB.
+ * A semaphore limits how many hubs run a round at a time.
  */
 public final class BuildTurn {
     /**
@@ -35,7 +35,9 @@ public final class BuildTurn {
     private final Semaphore rounds;
     private boolean isTaken;
 
-    /** Whether the turn has been found free, while the first waiter was away. */
+    /**
+     * Whether a later waiter has found the turn free, and the first waiter has not taken it yet.
+     */
     private boolean isUnclaimed;
 
     private long unclaimedSinceNanos;
@@ -55,7 +57,10 @@ public final class BuildTurn {
         this.rounds = rounds;
     }
 
-    /** Runs a round of short revisions once it has a permit. No round waits for a client. */
+    /**
+     * Waits for a permit, runs the round, and returns its result. Permits come back soon, because
+     * no round waits for a client.
+     */
     int inRound(IntSupplier round) {
         rounds.acquireUninterruptibly();
         try {
@@ -67,7 +72,8 @@ public final class BuildTurn {
 
     /**
      * Takes a hub's lock within a round. A commit can hold that lock for seconds, so this gives up
-     * if another hub needs the permit. The round must then end and drop what it has read.
+     * and returns false if another hub needs the permit. The round must then end and drop what it
+     * has read.
      */
     boolean lockInRound(Lock lock) {
         if (lock.tryLock()) {
@@ -89,7 +95,8 @@ public final class BuildTurn {
      * Takes the turn and returns true, or takes a place in the queue and returns false. In that
      * case, the caller must ask again from time to time.
      *
-     * @param waiter stands for the caller, and runs when it is next
+     * @param waiter identifies the caller in the queue, and is run to wake the caller when it is
+     *     first and the turn is released
      */
     synchronized boolean tryTake(Runnable waiter, long nowNanos) {
         waiters.add(waiter);
@@ -104,6 +111,7 @@ public final class BuildTurn {
             if (nowNanos - unclaimedSinceNanos < CLAIM_NANOS) {
                 return false;
             }
+            // The first waiter loses its place, and the caller takes the turn instead.
             waiters.removeFirst();
         }
         waiters.remove(waiter);

@@ -5,8 +5,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Past changes, for watchers that have fallen behind. The store implements it; tests of the hub use
- * a fake.
+ * Reads past changes for watchers that have fallen behind. The store implements it; tests of the
+ * hub use a fake.
  */
 public interface History {
 
@@ -37,10 +37,11 @@ public interface History {
     Slice read(long from, Predicate<byte[]> wanted, int eventsMax, long bytesMax, int scannedMax);
 
     /**
-     * Like {@link #read}, but stops before a revision whose events would take too much heap.
+     * Reads as {@link #read} does, but may stop before a revision whose events would take too much
+     * heap. The default ignores that limit; the store overrides it to enforce the limit.
      *
-     * @param revisionBytesMax for the sum of {@link WatchEvent#heapBytes} in one revision
-     * @return null if that revision is {@code from} itself
+     * @param revisionBytesMax the limit for the sum of {@link WatchEvent#heapBytes} in one revision
+     * @return null if the revision {@code from} itself is above the limit
      */
     default @Nullable Slice readWithin(
             long from,
@@ -53,17 +54,27 @@ public interface History {
     }
 
     /**
-     * The sum of {@link WatchEvent#heapBytes} in one revision, or 0 if that is compacted. A store
-     * keeps none of the events, and stops counting above {@code bytesMax}.
+     * Returns the sum of {@link WatchEvent#heapBytes} of the wanted events in one revision, or 0 if
+     * the revision is compacted. The default reads all these events into the heap. The store
+     * overrides it to keep none of them, and to stop counting above {@code bytesMax}.
      */
     default long heapBytesOf(long revision, Filter wanted, long bytesMax) {
-        return read(revision, keysOf(wanted), 1, 1, 1).events().stream()
+        // Limits of 1 make the read stop at the end of its first revision.
+        return read(
+                        revision,
+                        keysOf(wanted),
+                        /* eventsMax= */ 1,
+                        /* bytesMax= */ 1,
+                        /* scannedMax= */ 1)
+                .events()
+                .stream()
                 .filter(event -> wanted.wants(event.key(), event.isDelete()))
                 .mapToLong(WatchEvent::heapBytes)
                 .sum();
     }
 
     private static Predicate<byte[]> keysOf(Filter filter) {
-        return key -> filter.wants(key, false) || filter.wants(key, true);
+        return key ->
+                filter.wants(key, /* isDelete= */ false) || filter.wants(key, /* isDelete= */ true);
     }
 }

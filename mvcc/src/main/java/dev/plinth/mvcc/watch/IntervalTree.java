@@ -33,7 +33,7 @@ final class IntervalTree {
             this.greatestHigh = high;
         }
 
-        void update() {
+        void updateGreatestHigh() {
             byte[] greatest = high;
             Node l = left;
             if (l != null && compareHigh(l.greatestHigh, greatest) > 0) {
@@ -50,6 +50,7 @@ final class IntervalTree {
     private @Nullable Node root;
     private int priorityState = 0x9E3779B9;
 
+    /** Adds the interval from the group's key to {@code high}. It must not be in the tree yet. */
     void add(WatcherGroup group, byte[] high) {
         // A fixed xorshift sequence.
         priorityState ^= priorityState << 13;
@@ -74,6 +75,7 @@ final class IntervalTree {
         return null;
     }
 
+    /** Calls the visitor with the group of each interval that contains the key. */
     void visit(byte[] key, Consumer<WatcherGroup> visitor) {
         visit(root, key, visitor);
     }
@@ -90,6 +92,7 @@ final class IntervalTree {
         }
     }
 
+    /** Whether any interval contains the key. */
     boolean contains(byte[] key) {
         return contains(root, key);
     }
@@ -135,7 +138,7 @@ final class IntervalTree {
                 return rotateLeft(node, right);
             }
         }
-        node.update();
+        node.updateGreatestHigh();
         return node;
     }
 
@@ -152,7 +155,7 @@ final class IntervalTree {
         } else {
             node.right = remove(node.right, low, high);
         }
-        node.update();
+        node.updateGreatestHigh();
         return node;
     }
 
@@ -165,27 +168,27 @@ final class IntervalTree {
         }
         if (left.priority < right.priority) {
             left.right = merge(left.right, right);
-            left.update();
+            left.updateGreatestHigh();
             return left;
         }
         right.left = merge(left, right.left);
-        right.update();
+        right.updateGreatestHigh();
         return right;
     }
 
     private static Node rotateRight(Node node, Node left) {
         node.left = left.right;
         left.right = node;
-        node.update();
-        left.update();
+        node.updateGreatestHigh();
+        left.updateGreatestHigh();
         return left;
     }
 
     private static Node rotateLeft(Node node, Node right) {
         node.right = right.left;
         right.left = node;
-        node.update();
-        right.update();
+        node.updateGreatestHigh();
+        right.updateGreatestHigh();
         return right;
     }
 
@@ -194,6 +197,7 @@ final class IntervalTree {
         return byLow != 0 ? byLow : compareHigh(high, node.high);
     }
 
+    /** Compares two upper ends. An empty one means no end, and is greater than any other. */
     private static int compareHigh(byte[] a, byte[] b) {
         if (a.length == 0 || b.length == 0) {
             return Boolean.compare(a.length == 0, b.length == 0);

@@ -18,7 +18,7 @@ final class LongRevisions {
      */
     static final long MEMORY_WAIT_NANOS = 30_000_000_000L;
 
-    /** The watchers of one interval at one revision. */
+    /** Watchers that wait together for one long revision, whose events need {@code heapBytes}. */
     static final class Wait {
         final List<Watcher> watchers;
         final long revision;
@@ -32,6 +32,7 @@ final class LongRevisions {
             this.heapBytes = heapBytes;
         }
 
+        /** Whether the time to wait for memory is over. The first call starts that time. */
         private boolean hasLackedTooLong(long nowNanos) {
             if (!hasLackedMemory) {
                 hasLackedMemory = true;
@@ -44,9 +45,10 @@ final class LongRevisions {
     /**
      * A wait that is over.
      *
-     * @param hasTurn if so, the caller must call {@link #endTurn}; if not, it must give up
+     * @param hasTurn if true, the caller builds the revision and must then call {@link #endTurn}.
+     *     If false, the memory has not come in time, and the caller must give up on these watchers
      */
-    record Due(Wait what, boolean hasTurn) {}
+    record Due(Wait waited, boolean hasTurn) {}
 
     private final List<Wait> waits = new ArrayList<>();
     private final BuildTurn turn;
@@ -72,7 +74,7 @@ final class LongRevisions {
         waits.add(wait);
     }
 
-    /** Call this with the hub's lock held. */
+    /** Removes cancelled watchers from the waits. Call this with the hub's lock held. */
     void forgetCancelled() {
         waits.forEach(wait -> wait.watchers.removeIf(each -> each.place == Watcher.Place.DONE));
         waits.removeIf(wait -> wait.watchers.isEmpty());

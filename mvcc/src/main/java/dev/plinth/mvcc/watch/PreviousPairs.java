@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
  */
 public interface PreviousPairs {
     /**
-     * Adds the pair that the key had before {@code modRevision} to an event. Any thread except the
-     * apply thread, whose changes this may have to wait for.
+     * Adds the pair that the key had before {@code modRevision} to an event. Do not call this on
+     * the apply thread, because it may have to wait for that thread's changes.
      *
      * @param event an encoded {@code mvccpb.Event} without {@code prev_kv}
      * @return a copy with {@code prev_kv}; {@code event} itself if there was no such pair or it was
@@ -19,7 +19,8 @@ public interface PreviousPairs {
 
     /**
      * Adds the previous pair to an event, but returns null if that would add more than {@code
-     * addedBytesMax}. The store then copies nothing.
+     * addedBytesMax}. The default copies the pair first and checks afterwards; the store overrides
+     * it to check before it copies.
      */
     default byte @Nullable [] withPrevious(
             byte[] event, byte[] key, long modRevision, int addedBytesMax) {
@@ -27,7 +28,10 @@ public interface PreviousPairs {
         return both.length - event.length <= addedBytesMax ? both : null;
     }
 
-    /** The length of the event with its previous pair. The store copies nothing for this. */
+    /**
+     * Returns the length of the event with its previous pair. The default builds that event; the
+     * store overrides it to copy nothing.
+     */
     default int sizeWithPrevious(byte[] event, byte[] key, long modRevision) {
         return withPrevious(event, key, modRevision).length;
     }

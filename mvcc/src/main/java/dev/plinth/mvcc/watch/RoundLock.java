@@ -14,8 +14,9 @@ import java.util.function.IntSupplier;
  */
 final class RoundLock {
     /**
-     * How many rounds in a row may give up. The hub alternates between two ways of choosing
-     * watchers, so with an even number, both kinds of rounds get to wait for the lock.
+     * How many rounds in a row may give up. The hub alternates between two kinds of rounds, which
+     * choose their watchers differently. With 2, every third round waits for the lock, so both
+     * kinds get to wait.
      */
     private static final int DROPS_MAX = 2;
 
@@ -28,14 +29,17 @@ final class RoundLock {
         this.lock = lock;
     }
 
-    /** Runs a round once it has a permit. It may take the lock several times. */
+    /**
+     * Waits for a permit, runs the round, and returns its result. The round may call {@link
+     * #tryLock} several times.
+     */
     int inRound(BuildTurn turn, IntSupplier round) {
-        int before = drops;
-        int moved = turn.inRound(round);
-        if (drops == before) {
+        int dropsBefore = drops;
+        int result = turn.inRound(round);
+        if (drops == dropsBefore) { // this round has not given up
             drops = 0;
         }
-        return moved;
+        return result;
     }
 
     /** Call this when no watcher is behind, so that the next round may give up again. */

@@ -20,9 +20,14 @@ final class UnsyncedWatchers {
     /** The user and the connection that a watch stream belongs to. */
     record Owner(Object user, Object connection) {}
 
+    /** The owner of all streams that were opened without a user and a connection. */
     static final Owner ANYBODY = new Owner(new Object(), new Object());
 
     private final Set<Watcher> all = new LinkedHashSet<>();
+
+    /**
+     * The queue of each connection, by user and then by connection, in the order of their turns.
+     */
     private final SequencedMap<Object, SequencedMap<Object, Set<Watcher>>> users =
             new LinkedHashMap<>();
 
@@ -48,9 +53,9 @@ final class UnsyncedWatchers {
         }
         Owner owner = ownerOf(watcher);
         Map<Object, Set<Watcher>> connections = connectionsOf(owner);
-        Set<Watcher> own = queueOf(owner);
-        own.remove(watcher);
-        if (own.isEmpty()) {
+        Set<Watcher> connectionQueue = queueOf(owner);
+        connectionQueue.remove(watcher);
+        if (connectionQueue.isEmpty()) {
             connections.remove(owner.connection());
         }
         if (connections.isEmpty()) {
@@ -64,9 +69,9 @@ final class UnsyncedWatchers {
     void moveToEnd(Watcher watcher) {
         all.remove(watcher);
         all.add(watcher);
-        Set<Watcher> own = queueOf(ownerOf(watcher));
-        own.remove(watcher);
-        own.add(watcher);
+        Set<Watcher> connectionQueue = queueOf(ownerOf(watcher));
+        connectionQueue.remove(watcher);
+        connectionQueue.add(watcher);
     }
 
     private SequencedMap<Object, Set<Watcher>> connectionsOf(Owner owner) {
@@ -79,20 +84,21 @@ final class UnsyncedWatchers {
 
     /** The first watchers that can take events, whoever owns them. */
     List<Watcher> first(int countMax) {
-        return withRoom(all, countMax);
+        return firstReady(all, countMax);
     }
 
     /**
-     * The first watchers that can take events, of the next connection of the next user that has
-     * any. That user and that connection then go to the end of their queues.
+     * Returns the first watchers that can take events from a single connection: the first one that
+     * has any, searching user by user. That user and that connection then go to the end of their
+     * queues.
      */
     List<Watcher> ofNextClient(int countMax) {
         for (SequencedMap<Object, Set<Watcher>> connections : users.values()) {
-            for (Set<Watcher> own : connections.values()) {
-                List<Watcher> found = withRoom(own, countMax);
+            for (Set<Watcher> connectionQueue : connections.values()) {
+                List<Watcher> found = firstReady(connectionQueue, countMax);
                 if (!found.isEmpty()) {
                     Owner owner = ownerOf(found.getFirst());
-                    connections.putLast(owner.connection(), own);
+                    connections.putLast(owner.connection(), connectionQueue);
                     users.putLast(owner.user(), connections);
                     return found;
                 }
@@ -101,7 +107,8 @@ final class UnsyncedWatchers {
         return List.of();
     }
 
-    private static List<Watcher> withRoom(Collection<Watcher> queue, int countMax) {
+    /** The first watchers of a queue that wait neither for heap nor for room in their stream. */
+    private static List<Watcher> firstReady(Collection<Watcher> queue, int countMax) {
         List<Watcher> found = new ArrayList<>();
         for (Watcher watcher : queue) {
             if (found.size() == countMax) {

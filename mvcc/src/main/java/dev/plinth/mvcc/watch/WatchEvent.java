@@ -15,13 +15,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WatchEvent {
     /**
-     * An event keeps its form with the previous pair only if that pair is at most this many times
-     * as large as {@link #encoded}, and otherwise holds it weakly. Streams that wait for their
-     * clients hold events, but only {@code encoded} counts toward their memory limit.
+     * An event holds {@link #withPrevious} strongly only if the previous pair is at most this many
+     * times as large as {@link #encoded}, and otherwise holds it weakly. Streams that wait for
+     * their clients hold events, but only {@code encoded} counts toward their memory limit.
      */
     private static final int KEPT_RATIO_MAX = 2;
 
-    /** This object, the headers of its arrays, and its places in lists. */
+    /** The heap for this object, the headers of its arrays, and the references to it in lists. */
     private static final int OVERHEAD_BYTES = 96;
 
     private final byte[] key;
@@ -30,7 +30,11 @@ public final class WatchEvent {
     private final long modRevision;
     private final byte[] encoded;
 
-    /** The array, or a weak reference to it. Two threads that look it up get the same result. */
+    /**
+     * Caches the encoded event with {@code prev_kv}, as a {@code byte[]} or a weak reference to
+     * one. It is null until first needed. If two threads race to set it, both compute the same
+     * bytes.
+     */
     private volatile @Nullable Object withPrevious;
 
     private WatchEvent(
@@ -42,7 +46,10 @@ public final class WatchEvent {
         this.encoded = encoded;
     }
 
-    /** Creates the event for a put. Copies the stored pair at {@code at}. */
+    /**
+     * Creates the event for a put. Copies the encoded key-value pair, which has {@code length}
+     * bytes at the offset {@code at} of {@code memory}.
+     */
     public static WatchEvent put(
             byte[] key,
             long createRevision,
@@ -51,19 +58,32 @@ public final class WatchEvent {
             long at,
             int length) {
         return new WatchEvent(
-                key, false, createRevision, modRevision, EventEncoder.put(memory, at, length));
+                key,
+                /* delete= */ false,
+                createRevision,
+                modRevision,
+                EventEncoder.put(memory, at, length));
     }
 
-    /** Creates the event for one of a transaction's puts, with a single copy of its value. */
+    /**
+     * Creates the event for change {@code i} of a transaction, which is a put, with a single copy
+     * of its value.
+     */
     static WatchEvent put(Changes changes, int i, long modRevision) {
         byte[] event = EventEncoder.putWithRoom(changes.length(i));
         changes.copyTo(i, event, event.length - changes.length(i));
-        return new WatchEvent(changes.key(i), false, changes.create(i), modRevision, event);
+        return new WatchEvent(
+                changes.key(i), /* delete= */ false, changes.create(i), modRevision, event);
     }
 
     /** Creates the event for a deletion. */
     public static WatchEvent delete(byte[] key, long modRevision) {
-        return new WatchEvent(key, true, 0, modRevision, EventEncoder.delete(key, modRevision));
+        return new WatchEvent(
+                key,
+                /* delete= */ true,
+                /* createRevision= */ 0,
+                modRevision,
+                EventEncoder.delete(key, modRevision));
     }
 
     /** The key. The array is shared, so do not change it. */
@@ -93,9 +113,9 @@ public final class WatchEvent {
     }
 
     /**
-     * The event with {@code prev_kv}, the pair before this revision. Without it if the key is new
-     * or the previous pair was compacted. Watchers share the array. Any thread except the apply
-     * thread.
+     * Returns the event with {@code prev_kv}, the pair before this revision. That field is missing
+     * if the key is new or the previous pair was compacted. Watchers share the array. Do not call
+     * this on the apply thread.
      */
     public byte[] encodedWithPrevious(PreviousPairs pairs) {
         return Objects.requireNonNull(encodedWithPrevious(pairs, Integer.MAX_VALUE));
@@ -127,15 +147,15 @@ public final class WatchEvent {
 
     private byte @Nullable [] knownWithPrevious() {
         if (createRevision == modRevision) {
-            return encoded;
+            return encoded; // the key is new, so it has no previous pair
         }
         Object known = withPrevious;
         return (byte[]) (known instanceof WeakReference<?> weak ? weak.get() : known);
     }
 
     /**
-     * The form of {@code encodedWithPrevious} that older programs call. The build renames this
-     * method to that name; see {@code OldMethods}.
+     * Keeps programs working that were compiled when {@code encodedWithPrevious} took a store. The
+     * build removes {@code old$} from this method's name; see {@code OldMethods}.
      */
     byte[] old$encodedWithPrevious(KeyValueStore store) {
         return encodedWithPrevious(store);

@@ -22,7 +22,10 @@ public final class WatchEvents {
     private final long heapBytes;
     private final boolean isBulk;
 
-    /** Two threads may both create this. They get the same result. */
+    /**
+     * Caches the result of {@link #joined()}. If two threads race to set it, both compute the same
+     * bytes.
+     */
     private volatile byte @Nullable [] joined;
 
     WatchEvents(List<WatchEvent> events, boolean isBulk) {
@@ -50,8 +53,9 @@ public final class WatchEvents {
     }
 
     /**
-     * Whether these come from the history, or from a commit for many watchers. Sending all of that
-     * takes long, so it should not hold up a thread that has other duties.
+     * Whether these events are part of a large delivery: they come from the history, or from a
+     * commit for many watchers. Such a delivery takes long, so it should not hold up a thread that
+     * has other duties.
      */
     public boolean isBulk() {
         return isBulk;
@@ -65,16 +69,20 @@ public final class WatchEvents {
         return events.get(i);
     }
 
-    /** {@link WatchEvent#encoded} for each event. Shared. */
+    /**
+     * Returns {@link WatchEvent#encoded} of each event. The arrays are shared, so do not change
+     * them.
+     */
     public List<byte[]> encoded() {
         return encoded;
     }
 
     /**
-     * All of {@link #encoded} as the events of a {@code WatchResponse}, so that each watcher needs
-     * only one copy. Shared.
+     * Returns all events in one array, encoded as the {@code events} fields of a {@code
+     * WatchResponse}, so that a response takes them in one copy operation. The array is shared, so
+     * do not change it.
      *
-     * @return null for a single event, and for very many
+     * @return null for a single event, and for a batch of more than 2 MiB
      */
     public byte @Nullable [] joined() {
         byte[] known = joined;
@@ -85,7 +93,7 @@ public final class WatchEvents {
         return known;
     }
 
-    /** {@link WatchEvent#encodedWithPrevious} for each event. */
+    /** Returns {@link WatchEvent#encodedWithPrevious} of each event. */
     public List<byte[]> encodedWithPrevious(PreviousPairs pairs) {
         if (events.size() == 1) {
             return List.of(events.getFirst().encodedWithPrevious(pairs));
@@ -107,21 +115,21 @@ public final class WatchEvents {
             return only == null ? null : List.of(only);
         }
         byte[][] all = new byte[events.size()][];
-        int left = addedBytesMax;
+        int bytesLeft = addedBytesMax;
         for (int i = 0; i < all.length; i++) {
-            byte[] both = events.get(i).encodedWithPrevious(pairs, left);
-            if (both == null) {
+            byte[] withPrevious = events.get(i).encodedWithPrevious(pairs, bytesLeft);
+            if (withPrevious == null) {
                 return null;
             }
-            all[i] = both;
-            left -= both.length - encoded.get(i).length;
+            all[i] = withPrevious;
+            bytesLeft -= withPrevious.length - encoded.get(i).length;
         }
         return List.of(all);
     }
 
     /**
-     * The form of {@code encodedWithPrevious} that older programs call. The build renames this
-     * method to that name; see {@code OldMethods}.
+     * Keeps programs working that were compiled when {@code encodedWithPrevious} took a store. The
+     * build removes {@code old$} from this method's name; see {@code OldMethods}.
      */
     List<byte[]> old$encodedWithPrevious(KeyValueStore store) {
         return encodedWithPrevious(store);

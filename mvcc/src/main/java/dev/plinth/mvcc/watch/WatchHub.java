@@ -62,24 +62,28 @@ public final class WatchHub {
     private final History history;
     private final ReentrantLock lock = new ReentrantLock();
     private final RoundLock roundLock = new RoundLock(lock);
+
+    /** The watchers that are in sync. */
     private final WatcherIndex synced = new WatcherIndex();
+
     private final UnsyncedWatchers behind = new UnsyncedWatchers();
 
     /** The groups with events in the current commit. */
-    private final List<WatcherGroup> concerned = new ArrayList<>();
+    private final List<WatcherGroup> groupsWithEvents = new ArrayList<>();
 
     /** The streams that have received something and still need a flush. */
-    private final List<WatchStream> touched = new ArrayList<>();
+    private final List<WatchStream> streamsToFlush = new ArrayList<>();
 
     /** The groups that watch the key of one change. */
     private final List<WatcherGroup> found = new ArrayList<>();
 
     private final Consumer<WatcherGroup> addToFound = found::add;
 
+    /** The newest revision that has been announced to the hub. */
     private long revision;
 
-    /** Whether the next round begins at the first watcher of the next client. */
-    private boolean isTurnOfFirst;
+    /** Whether the next round serves only one client; see {@link #chooseRound}. */
+    private boolean isClientRoundNext;
 
     // Copies for metrics, whose thread must not wait for a long commit. Written with the lock held.
     private volatile int watcherCount;
@@ -108,8 +112,9 @@ public final class WatchHub {
     }
 
     /**
-     * Opens a stream whose watchers take turns with others at reading the history: users do, and
-     * then the connections of each. Any objects may stand for these, compared by {@code equals}.
+     * Opens a stream that gets a fair share of the reads from the history: users take turns, and so
+     * do the connections of each user. Any objects may identify the user and the connection. They
+     * are compared by {@code equals}.
      */
     public WatchStream open(WatchSink sink, Object user, Object connection) {
         return new WatchStream(this, sink, new UnsyncedWatchers.Owner(user, connection));
@@ -126,9 +131,10 @@ public final class WatchHub {
     /**
      * Limits the heap for the events of one revision, which must reach a watcher together.
      *
-     * @param atOnceBytes if a commit has more, the watchers get them from the history
-     * @param mostBytes a watcher whose keys have more than both is told that the revision is
-     *     compacted. Asked by {@link #doWork}
+     * @param atOnceBytes if the events of a commit take more heap than this, the watchers get them
+     *     later, from the history
+     * @param mostBytes supplies the hard limit, whenever {@link #doWork} needs it. If a watcher's
+     *     events in one revision exceed both limits, it is told that the revision is compacted
      */
     public void limitEvents(long atOnceBytes, LongSupplier mostBytes) {
         commitBytesMax = atOnceBytes;
@@ -136,11 +142,11 @@ public final class WatchHub {
     }
 
     /**
-     * Makes revisions with more than the {@code atOnceBytes} of {@link #limitEvents} wait for other
-     * stores. Call this before the first {@link #doWork}, and call that regularly while there are
-     * slow watchers.
+     * Makes this hub take turns with other stores at building long revisions, which are those above
+     * the {@code atOnceBytes} of {@link #limitEvents}. Call this before the first {@link #doWork}.
+     * Then call {@code doWork} regularly while there are slow watchers.
      *
-     * @param turn the same for all stores on the heap
+     * @param turn the one object that all stores of the process share
      * @param hasMemory whether the store may take so many bytes now. If it may not for 30 s, the
      *     watcher is told that the revision is compacted
      */
@@ -184,11 +190,12 @@ public final class WatchHub {
     }
 
     void remove(Watcher watcher) {
-        leave(watcher);
+        removeFromPlace(watcher);
         place(watcher, Watcher.Place.DONE);
     }
 
-    private void leave(Watcher watcher) {
+    /** Takes a watcher out of {@link #synced} or {@link #behind}. Call {@link #place} next. */
+    private void removeFromPlace(Watcher watcher) {
         switch (watcher.place) {
             case SYNCED -> synced.remove(watcher);
             case BEHIND -> behind.remove(watcher);
@@ -211,7 +218,7 @@ public final class WatchHub {
             case DONE -> {}
         }
         slowWatcherCount = behind.size();
-        watcherCount = synced.watchers() + behind.size();
+        watcherCount = synced.watcherCount() + behind.size();
     }
 
     void wakeUp() {
@@ -234,12 +241,14 @@ public final class WatchHub {
             int repeats = 0;
             commitBytes = 0;
             for (int i = 0; i < changes.count(); i++) {
-                repeats += announce(newRevision, changes, i);
+                repeats += collectEvent(newRevision, changes, i);
+                // If the commit is too large to send now, drop the collected events. The watchers
+                // then read them from the history.
                 if (repeats > REPEATS_MAX || commitBytes > commitBytesMax) {
-                    concerned.forEach(WatcherGroup::endDelivery);
-                    concerned.clear();
-                    if (repeats > REPEATS_MAX || !leaveConcernedToHistory(changes)) {
-                        leaveToHistory(newRevision);
+                    groupsWithEvents.forEach(WatcherGroup::endDelivery);
+                    groupsWithEvents.clear();
+                    if (repeats > REPEATS_MAX || !tryMakeAffectedFallBehind(changes)) {
+                        makeAllFallBehind(newRevision);
                     }
                     wakeUp();
                     return;
@@ -247,14 +256,16 @@ public final class WatchHub {
             }
             boolean fellBehind = false;
             int watchers = 0;
-            for (int i = 0; i < concerned.size(); i++) {
-                watchers += concerned.get(i).count();
+            for (int i = 0; i < groupsWithEvents.size(); i++) {
+                watchers += groupsWithEvents.get(i).count();
             }
-            for (int i = 0; i < concerned.size(); i++) {
-                fellBehind |= serveGroup(concerned.get(i), watchers > FEW_WATCHERS_MAX);
+            for (int i = 0; i < groupsWithEvents.size(); i++) {
+                fellBehind |=
+                        serveGroup(
+                                groupsWithEvents.get(i), /* isBulk= */ watchers > FEW_WATCHERS_MAX);
             }
-            concerned.clear();
-            flushTouched();
+            groupsWithEvents.clear();
+            flushStreams();
             if (fellBehind) {
                 wakeUp();
             }
@@ -264,25 +275,25 @@ public final class WatchHub {
     }
 
     /**
-     * Whether a change of this key would become an event at once. It waits for a commit, which may
-     * be long, so a socket's thread must not ask.
+     * Whether a watcher in sync watches this key. This waits for the lock, which a commit may hold
+     * for long, so do not call it on a socket's thread.
      */
     public boolean isWatched(byte[] key) {
         lock.lock();
         try {
-            return synced.concerns(key);
+            return synced.isWatched(key);
         } finally {
             lock.unlock();
         }
     }
 
     /**
-     * Makes only those watchers fall behind that want a change, so that a compaction cannot cancel
-     * the others. Returns false if it gives up, because it has looked at too many watchers that do
-     * not want the changes.
+     * Makes only those watchers fall behind that want one of the changes, so that a compaction
+     * cannot cancel the others. Returns false if it gives up, because it has looked at too many
+     * watchers that do not want the changes.
      */
-    private boolean leaveConcernedToHistory(Changes changes) {
-        long passed = 0;
+    private boolean tryMakeAffectedFallBehind(Changes changes) {
+        long skipped = 0;
         for (int i = 0; i < changes.count() && !synced.isEmpty(); i++) {
             synced.visit(changes.key(i), addToFound);
             boolean isDelete = changes.isTombstone(i);
@@ -290,14 +301,15 @@ public final class WatchHub {
                 for (int w = group.count() - 1; w >= 0; w--) {
                     Watcher watcher = group.get(w);
                     if (watcher.next > revision || (isDelete ? watcher.noDelete : watcher.noPut)) {
-                        passed++;
+                        skipped++;
                     } else {
                         fallBehind(watcher, revision);
                     }
                 }
             }
             found.clear();
-            if (passed > (long) REPEATS_MAX + i) {
+            // Each change may skip one watcher without counting toward the limit.
+            if (skipped > (long) REPEATS_MAX + i) {
                 return false;
             }
         }
@@ -308,7 +320,7 @@ public final class WatchHub {
      * Adds the event of change {@code i} to each group that watches its key. Returns the number of
      * these groups besides the first.
      */
-    private int announce(long newRevision, Changes changes, int i) {
+    private int collectEvent(long newRevision, Changes changes, int i) {
         synced.visit(changes.key(i), addToFound);
         if (found.isEmpty()) {
             return 0;
@@ -317,7 +329,7 @@ public final class WatchHub {
         commitBytes += event.heapBytes();
         for (int g = 0; g < found.size(); g++) {
             if (found.get(g).collect(event)) {
-                concerned.add(found.get(g));
+                groupsWithEvents.add(found.get(g));
             }
         }
         int repeats = found.size() - 1;
@@ -361,24 +373,24 @@ public final class WatchHub {
      * not received.
      */
     private void fallBehind(Watcher watcher, long missing) {
-        leave(watcher);
+        removeFromPlace(watcher);
         watcher.next = missing;
         place(watcher, Watcher.Place.BEHIND);
     }
 
     private boolean deliver(Watcher watcher, WatchEvents events, long headerRevision) {
         boolean taken = watcher.stream.deliver(watcher, events, headerRevision);
-        if (taken && watcher.stream.touch()) {
-            touched.add(watcher.stream);
+        if (taken && watcher.stream.markForFlush()) {
+            streamsToFlush.add(watcher.stream);
         }
         return taken;
     }
 
-    private void flushTouched() {
-        for (int i = 0; i < touched.size(); i++) {
-            touched.get(i).flush();
+    private void flushStreams() {
+        for (int i = 0; i < streamsToFlush.size(); i++) {
+            streamsToFlush.get(i).flush();
         }
-        touched.clear();
+        streamsToFlush.clear();
     }
 
     /**
@@ -388,17 +400,19 @@ public final class WatchHub {
     public void restored(long newRevision) {
         lock.lock();
         try {
-            long had = revision;
+            long oldRevision = revision;
             revision = newRevision;
-            leaveToHistory(had + 1);
+            makeAllFallBehind(oldRevision + 1);
         } finally {
             lock.unlock();
         }
         wakeUp();
     }
 
-    /** Makes the watchers in sync read this revision and the later ones from the history. */
-    private void leaveToHistory(long from) {
+    /**
+     * Makes the watchers in sync read revision {@code from} and the later ones from the history.
+     */
+    private void makeAllFallBehind(long from) {
         for (Watcher watcher : synced.all()) {
             long missing = Math.max(watcher.next, from);
             if (missing <= revision) {
@@ -413,7 +427,7 @@ public final class WatchHub {
      * Sends events to watchers that have fallen behind, a limited amount per call. Call this from
      * one background thread.
      *
-     * @param nowNanos for the waits of {@link #shareHeap}
+     * @param nowNanos the monotonic time, which limits the waits of {@link #shareHeap}
      * @return number of watchers that made progress or began to wait for room. Only 0 means that
      *     there is nothing left to do now
      */
@@ -424,7 +438,7 @@ public final class WatchHub {
     private int serveShortRevisions() {
         List<Watcher> round = new ArrayList<>();
         WatcherIndex wanted = new WatcherIndex();
-        long from = choose(round, wanted);
+        long from = chooseRound(round, wanted);
         if (round.isEmpty()) {
             roundLock.forgetDrops();
             return 0;
@@ -441,6 +455,8 @@ public final class WatchHub {
         BuildTurn turn = longRevisions.turn();
         WatcherIndex wanted = chosen;
         History.Slice slice = readIntact(from, wanted, commitBytesMax);
+        // A null slice means that the revision "from" is long for these watchers. Retry with fewer
+        // of them. If none can be left out, queue them for it, or else cancel them.
         while (slice == null) {
             if (!roundLock.tryLock(turn)) {
                 return 1;
@@ -452,10 +468,10 @@ public final class WatchHub {
             } finally {
                 lock.unlock();
             }
-            if (!isNarrower && postpone(round, wanted, from)) {
+            if (!isNarrower && tryQueueAsLong(round, wanted, from)) {
                 return round.size();
             }
-            slice = isNarrower ? readIntact(from, wanted, commitBytesMax) : lost(from);
+            slice = isNarrower ? readIntact(from, wanted, commitBytesMax) : compactedSlice(from);
         }
         if (!roundLock.tryLock(turn)) {
             return 1;
@@ -467,8 +483,11 @@ public final class WatchHub {
         }
     }
 
-    /** Lets the watchers of a long revision wait. Returns false if it can never be sent. */
-    private boolean postpone(List<Watcher> round, WatcherIndex wanted, long from) {
+    /**
+     * Queues the round's watchers for the long revision {@code from}. Returns false if that
+     * revision can never be sent, because it is too large or damaged.
+     */
+    private boolean tryQueueAsLong(List<Watcher> round, WatcherIndex wanted, long from) {
         long bytesMax = revisionBytesMax.getAsLong();
         try {
             long bytes = history.heapBytesOf(from, wanted::wants, bytesMax);
@@ -477,7 +496,7 @@ public final class WatchHub {
                 return true;
             }
         } catch (DatabaseException.Corrupted _) {
-            // The database has told its listener.
+            // The database has already reported the damage to its listener.
         }
         return false;
     }
@@ -497,9 +516,10 @@ public final class WatchHub {
         if (due == null) {
             return 0;
         }
-        LongRevisions.Wait wait = due.what();
+        LongRevisions.Wait wait = due.waited();
+        // Without the turn, the wait for memory has timed out, which cancels the watchers.
         if (!due.hasTurn()) {
-            return serveRound(wait.watchers, indexOf(wait.watchers), lost(wait.revision));
+            return serveRound(wait.watchers, indexOf(wait.watchers), compactedSlice(wait.revision));
         }
         try {
             WatcherIndex wanted = indexOf(wait.watchers);
@@ -513,6 +533,10 @@ public final class WatchHub {
         }
     }
 
+    /**
+     * Sends a slice to as many of the round's watchers as {@link #REPEATS_MAX} allows, and removes
+     * the others from {@code round}. Returns how many made progress or began to wait for room.
+     */
     private int serveRound(List<Watcher> round, WatcherIndex wanted, History.Slice slice) {
         int watchersMax = 1 + REPEATS_MAX / Math.max(1, slice.events().size());
         lock.lock();
@@ -524,8 +548,8 @@ public final class WatchHub {
                 round.subList(Math.min(watchersMax, round.size()), round.size()).clear();
                 wanted = indexOf(round);
             }
-            int moved = serve(round, wanted, slice);
-            flushTouched();
+            int moved = sendSlice(round, wanted, slice);
+            flushStreams();
             return moved;
         } finally {
             lock.unlock();
@@ -536,8 +560,8 @@ public final class WatchHub {
      * Removes watchers from a round whose first revision has too many events, so that no watcher
      * waits or is cancelled because of events that only another one wants. It keeps the watchers of
      * about half of the intervals. If there is only one interval, it keeps those with the same
-     * filters as the first. Returns false if all want the same events. Call this with the lock
-     * held.
+     * filters as the first. Returns false if it removes none, because all want the same events.
+     * Call this with the lock held.
      */
     private static boolean narrow(List<Watcher> round, WatcherIndex wanted, long from) {
         int before = round.size();
@@ -567,35 +591,38 @@ public final class WatchHub {
      * A slice that reports a revision as compacted, so that the watchers that need it are
      * cancelled.
      */
-    private static History.Slice lost(long revision) {
-        return new History.Slice(List.of(), revision, revision + 1);
+    private static History.Slice compactedSlice(long revision) {
+        return new History.Slice(
+                List.of(), /* upTo= */ revision, /* compactRevision= */ revision + 1);
     }
 
     /**
-     * Reads less and less until no damaged page is in the way. If {@code from} itself needs one,
-     * that revision counts as compacted: clients know how to recover from that, while Go's client
-     * hides the reason of any other cancellation. Watchers at later positions stay.
+     * Reads a slice of the history. If it meets a damaged page, it tries ever shorter slices. If
+     * {@code from} itself is on such a page, that revision counts as compacted: clients know how to
+     * recover from that, while Go's client hides the reason of any other cancellation. Watchers at
+     * later positions stay.
      *
      * @return null if the events of {@code from} take more than {@code heapBytesMax}
      */
     private History.@Nullable Slice readIntact(long from, WatcherIndex wanted, long heapBytesMax) {
-        // Events that every watcher filters out only matter if they count toward a limit on the
-        // heap.
+        // With a limit on the heap, skip the puts or deletes that every watcher filters out, so
+        // that they do not count toward it.
         History.Filter filter =
-                heapBytesMax == Long.MAX_VALUE ? (key, _) -> wanted.concerns(key) : wanted::wants;
+                heapBytesMax == Long.MAX_VALUE ? (key, _) -> wanted.isWatched(key) : wanted::wants;
         for (int scannedMax = SCANNED_PER_ROUND; scannedMax > 0; scannedMax /= 2) {
             try {
                 return history.readWithin(
                         from, filter, EVENTS_PER_ROUND, BYTES_PER_ROUND, scannedMax, heapBytesMax);
             } catch (DatabaseException.Corrupted _) {
-                // The database has told its listener.
+                // The database has already reported the damage to its listener.
             }
         }
-        return lost(from);
+        return compactedSlice(from);
     }
 
     /**
-     * Selects the watchers for this round. Returns the position where it begins.
+     * Selects the watchers for a round, and adds them to {@code round} and {@code wanted}. Returns
+     * the revision at which the round begins.
      *
      * <p>Every second round begins at the lowest position, so that watchers at different positions
      * meet and share the rest of the way. The other rounds serve one client at a time. They begin
@@ -603,12 +630,12 @@ public final class WatchHub {
      * behind. So each watcher has its turn, even if watchers with old positions keep arriving, and
      * however many watchers another client has.
      */
-    private long choose(List<Watcher> round, WatcherIndex wanted) {
+    private long chooseRound(List<Watcher> round, WatcherIndex wanted) {
         long lowest = Long.MAX_VALUE;
         lock.lock();
         try {
             round.addAll(
-                    isTurnOfFirst
+                    isClientRoundNext
                             ? behind.ofNextClient(WATCHERS_PER_ROUND)
                             : behind.first(WATCHERS_PER_ROUND));
             for (Watcher watcher : round) {
@@ -617,8 +644,8 @@ public final class WatchHub {
             if (round.isEmpty()) {
                 return 0;
             }
-            long from = isTurnOfFirst ? round.getFirst().next : lowest;
-            isTurnOfFirst = !isTurnOfFirst;
+            long from = isClientRoundNext ? round.getFirst().next : lowest;
+            isClientRoundNext = !isClientRoundNext;
             round.removeIf(watcher -> watcher.next < from);
             for (Watcher watcher : round) {
                 watcher.waitsForRoom = false;
@@ -630,7 +657,11 @@ public final class WatchHub {
         }
     }
 
-    private int serve(List<Watcher> round, WatcherIndex wanted, History.Slice slice) {
+    /**
+     * Gives each watcher its part of the slice. Returns how many made progress or began to wait for
+     * room.
+     */
+    private int sendSlice(List<Watcher> round, WatcherIndex wanted, History.Slice slice) {
         for (WatchEvent event : slice.events()) {
             wanted.visit(event.key(), group -> group.collect(event));
         }
@@ -644,7 +675,7 @@ public final class WatchHub {
             } else if (watcher.next <= slice.upTo()) {
                 serveFromHistory(watcher, wanted, slice);
             } else if (watcher.next > revision) {
-                leave(watcher);
+                removeFromPlace(watcher);
                 place(watcher, Watcher.Place.SYNCED);
             } else {
                 continue; // keeps its place in the queue, because it got nothing
@@ -663,8 +694,8 @@ public final class WatchHub {
             watcher.waitsForRoom = true;
             return;
         }
-        if (watcher.stream.touch()) {
-            touched.add(watcher.stream);
+        if (watcher.stream.markForFlush()) {
+            streamsToFlush.add(watcher.stream);
         }
         remove(watcher);
     }
@@ -678,7 +709,7 @@ public final class WatchHub {
         }
         watcher.next = slice.upTo() + 1;
         if (watcher.next > revision) {
-            leave(watcher);
+            removeFromPlace(watcher);
             place(watcher, Watcher.Place.SYNCED);
         }
     }

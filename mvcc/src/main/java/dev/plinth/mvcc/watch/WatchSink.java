@@ -11,11 +11,11 @@ package dev.plinth.mvcc.watch;
  */
 public interface WatchSink {
 
-    /** A watcher was created. Everything for this watcher comes after this call. */
+    /** Reports that a watcher was created. Everything for this watcher comes after this call. */
     void created(long watchId, long currentRevision);
 
     /**
-     * Events for a watcher: all of one or more complete revisions, in ascending order.
+     * Offers a watcher's events of one or more complete revisions, in ascending order.
      *
      * @param events immutable and shared between watchers; may be kept
      * @param revision for the response header; at least the last event's revision
@@ -24,7 +24,8 @@ public interface WatchSink {
     boolean events(long watchId, WatchEvents events, long revision);
 
     /**
-     * The watcher is in sync: the sink has accepted all its events up to this revision.
+     * Reports that the watcher is in sync: the sink has accepted all its events up to this
+     * revision.
      *
      * @param watchId the watcher, or {@link WatchStream#ALL_WATCHERS} for all watchers of the
      *     stream
@@ -33,8 +34,8 @@ public interface WatchSink {
     boolean progress(long watchId, long revision);
 
     /**
-     * The watcher's next revision was compacted, so it will get no more events. It stays registered
-     * until it is cancelled.
+     * Reports that the watcher's next revision was compacted, so it will get no more events. It
+     * stays registered until it is cancelled.
      *
      * @return whether the sink accepted it; if not, the hub tries again
      */

@@ -24,15 +24,16 @@ public final class WatchStream implements AutoCloseable {
     private final Map<Long, Watcher> watchers = new HashMap<>();
     private long nextId;
     private boolean closed;
-    private boolean touched;
+    private boolean needsFlush;
 
     /**
-     * The value of {@link #resumes} before the sink rejected something. Once that value changes,
-     * the stream is no longer blocked.
+     * The value of {@link #resumeCount} just before the sink rejected something. The stream is
+     * <em>blocked</em>, and gets no events, as long as the two are equal.
      */
-    private long blockedAt = NOT_BLOCKED;
+    private long resumeCountAtRejection = NOT_BLOCKED;
 
-    private volatile long resumes;
+    /** Counts the calls of {@link #resume}. */
+    private volatile long resumeCount;
 
     WatchStream(WatchHub hub, WatchSink sink, UnsyncedWatchers.Owner owner) {
         this.owner = owner;
@@ -147,12 +148,12 @@ public final class WatchStream implements AutoCloseable {
     }
 
     /**
-     * Tells the hub that the sink has room again, after it rejected something. Cheap; any thread.
+     * Tells the hub that the sink has room again, after it rejected something. It takes no lock.
      */
     // a lost increment does not matter: the value still changes
     @SuppressWarnings("NonAtomicVolatileUpdate")
     public void resume() {
-        resumes++;
+        resumeCount++;
         hub.wakeUp();
     }
 
@@ -172,7 +173,7 @@ public final class WatchStream implements AutoCloseable {
     // --- for the hub; call these with its lock held ---
 
     boolean isBlocked() {
-        return blockedAt == resumes;
+        return resumeCountAtRejection == resumeCount;
     }
 
     /**
@@ -183,28 +184,28 @@ public final class WatchStream implements AutoCloseable {
         if (isBlocked()) {
             return false;
         }
-        long before = resumes;
+        long before = resumeCount;
         boolean taken = sink.events(watcher.id, events, revision);
-        blockedAt = taken ? NOT_BLOCKED : before;
+        resumeCountAtRejection = taken ? NOT_BLOCKED : before;
         return taken;
     }
 
     boolean deliverCompacted(Watcher watcher, long compactRevision) {
-        long before = resumes;
+        long before = resumeCount;
         boolean taken = sink.compacted(watcher.id, compactRevision);
-        blockedAt = taken ? NOT_BLOCKED : before;
+        resumeCountAtRejection = taken ? NOT_BLOCKED : before;
         return taken;
     }
 
     /** Marks the stream for a flush. Returns false if it was already marked. */
-    boolean touch() {
-        boolean first = !touched;
-        touched = true;
+    boolean markForFlush() {
+        boolean first = !needsFlush;
+        needsFlush = true;
         return first;
     }
 
     void flush() {
-        touched = false;
+        needsFlush = false;
         sink.flush();
     }
 }

@@ -4,6 +4,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A watcher: what it watches, and the next revision that it needs. Guarded by the hub's lock. */
 final class Watcher {
+    /** Says how the hub serves a watcher. */
     enum Place {
         /**
          * Has received everything up to the current revision, and gets new events with each commit.
@@ -18,7 +19,10 @@ final class Watcher {
     final WatchStream stream;
     final long id;
     final byte[] key;
+
+    /** The first key after the interval; null for a single key, and empty for no end. */
     final byte @Nullable [] end;
+
     final long startRevision;
     final boolean noPut;
     final boolean noDelete;
@@ -31,8 +35,8 @@ final class Watcher {
      */
     long next;
 
-    /** Position in the group that the watcher was added to last. */
-    int position;
+    /** The watcher's index in the {@link WatcherGroup} that it was added to last. */
+    int indexInGroup;
 
     /**
      * The sink rejected the event at {@link #next}, so there is no point in reading it again until
@@ -56,7 +60,7 @@ final class Watcher {
         this.noDelete = request.noDelete();
     }
 
-    /** Whether it wants this event and every later one. */
+    /** Whether the watcher wants this event and every later one of its keys. */
     boolean wantsAllFrom(WatchEvent event) {
         return event.modRevision() >= next && !noDelete && !noPut;
     }

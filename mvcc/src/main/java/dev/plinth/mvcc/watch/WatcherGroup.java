@@ -6,16 +6,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watchers of the same interval. Grouping them means that their events are collected only once.
- * Guarded by the hub's lock.
+ * Holds the watchers of one key or interval, so that their events are collected only once. In a
+ * <em>delivery</em>, the hub calls {@link #collect} for each event, and then {@link #eventsFor} for
+ * each watcher. Guarded by the hub's lock.
  */
 final class WatcherGroup {
     private static final Watcher[] NONE = {};
 
+    /** The watched key, or the first key of the interval. */
     final byte[] key;
+
     private Watcher[] watchers = NONE;
     private int count;
 
+    /** The events of the current delivery. */
     private final List<WatchEvent> events = new ArrayList<>(1);
 
     /** All of {@link #events}, for the watchers that want all; created for the first of them. */
@@ -29,15 +33,18 @@ final class WatcherGroup {
         if (count == watchers.length) {
             watchers = Arrays.copyOf(watchers, Math.max(2, count * 2));
         }
-        watcher.position = count;
+        watcher.indexInGroup = count;
         watchers[count++] = watcher;
     }
 
-    /** Removes a watcher that was not added to another group since. */
+    /**
+     * Removes a watcher. This must be the last group that it was added to, because a watcher
+     * remembers only one index.
+     */
     void remove(Watcher watcher) {
         Watcher last = watchers[--count];
-        watchers[watcher.position] = last;
-        last.position = watcher.position;
+        watchers[watcher.indexInGroup] = last;
+        last.indexInGroup = watcher.indexInGroup;
     }
 
     int count() {
@@ -58,6 +65,7 @@ final class WatcherGroup {
         return events.size() == 1;
     }
 
+    /** Forgets the collected events, so that the next delivery can begin. */
     void endDelivery() {
         events.clear();
         shared = null;

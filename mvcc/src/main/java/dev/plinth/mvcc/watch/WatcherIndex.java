@@ -11,15 +11,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds the groups of watchers that watch a key. Guarded by the hub's lock. */
 final class WatcherIndex {
-    private final Map<ByteKey, WatcherGroup> points = new HashMap<>();
+    private final Map<ByteKey, WatcherGroup> singleKeys = new HashMap<>();
     private final IntervalTree intervals = new IntervalTree();
-    private int watchers;
+    private int watcherCount;
     private boolean wantsPuts;
     private boolean wantsDeletes;
 
     void add(Watcher watcher) {
-        group(watcher.key, watcher.end).add(watcher);
-        watchers++;
+        findOrCreate(watcher.key, watcher.end).add(watcher);
+        watcherCount++;
         wantsPuts |= !watcher.noPut;
         wantsDeletes |= !watcher.noDelete;
     }
@@ -30,10 +30,10 @@ final class WatcherIndex {
             return;
         }
         group.remove(watcher);
-        watchers--;
+        watcherCount--;
         if (group.count() == 0) {
             if (watcher.end == null) {
-                points.remove(new ByteKey(watcher.key));
+                singleKeys.remove(new ByteKey(watcher.key));
             } else {
                 intervals.remove(watcher.key, watcher.end);
             }
@@ -41,16 +41,17 @@ final class WatcherIndex {
     }
 
     boolean isEmpty() {
-        return watchers == 0;
+        return watcherCount == 0;
     }
 
-    int watchers() {
-        return watchers;
+    int watcherCount() {
+        return watcherCount;
     }
 
+    /** Calls the visitor with each group that watches the key. */
     void visit(byte[] key, Consumer<WatcherGroup> visitor) {
-        if (!points.isEmpty()) {
-            WatcherGroup group = points.get(new ByteKey(key));
+        if (!singleKeys.isEmpty()) {
+            WatcherGroup group = singleKeys.get(new ByteKey(key));
             if (group != null) {
                 visitor.accept(group);
             }
@@ -58,14 +59,17 @@ final class WatcherIndex {
         intervals.visit(key, visitor);
     }
 
-    boolean concerns(byte[] key) {
-        return (!points.isEmpty() && points.containsKey(new ByteKey(key)))
+    boolean isWatched(byte[] key) {
+        return (!singleKeys.isEmpty() && singleKeys.containsKey(new ByteKey(key)))
                 || intervals.contains(key);
     }
 
-    /** Like {@link #concerns}, unless every watcher that was added filters such changes out. */
+    /**
+     * Whether the key is watched, and any watcher that was ever added, of whatever key, accepts
+     * this kind of change (put or delete).
+     */
     boolean wants(byte[] key, boolean isDelete) {
-        return (isDelete ? wantsDeletes : wantsPuts) && concerns(key);
+        return (isDelete ? wantsDeletes : wantsPuts) && isWatched(key);
     }
 
     WatcherGroup groupOf(Watcher watcher) {
@@ -74,18 +78,18 @@ final class WatcherIndex {
 
     /** All watchers, in any order. */
     List<Watcher> all() {
-        List<Watcher> all = new ArrayList<>(watchers);
-        points.values().forEach(group -> group.addTo(all));
+        List<Watcher> all = new ArrayList<>(watcherCount);
+        singleKeys.values().forEach(group -> group.addTo(all));
         intervals.forEach(group -> group.addTo(all));
         return all;
     }
 
-    private WatcherGroup group(byte[] key, byte @Nullable [] end) {
+    private WatcherGroup findOrCreate(byte[] key, byte @Nullable [] end) {
         WatcherGroup group = find(key, end);
         if (group == null) {
             group = new WatcherGroup(key);
             if (end == null) {
-                points.put(new ByteKey(key), group);
+                singleKeys.put(new ByteKey(key), group);
             } else {
                 intervals.add(group, end);
             }
@@ -94,6 +98,6 @@ final class WatcherIndex {
     }
 
     private @Nullable WatcherGroup find(byte[] key, byte @Nullable [] end) {
-        return end == null ? points.get(new ByteKey(key)) : intervals.find(key, end);
+        return end == null ? singleKeys.get(new ByteKey(key)) : intervals.find(key, end);
     }
 }

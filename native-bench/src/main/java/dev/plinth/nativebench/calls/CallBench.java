@@ -20,10 +20,11 @@ import java.util.Random;
 import java.util.function.BiConsumer;
 
 /**
- * Measures system calls with each method, in batches that take turns, so that disturbances affect
- * all methods equally. {@code getppid} is the cheapest call that really enters the kernel. {@code
- * pread} and {@code pwrite} copy 4 KiB between memory and the page cache and never wait for the
- * device. FFM stands for {@code java.lang.foreign}.
+ * Measures system calls with each method of making them ({@link CallWay}). In each <em>round</em>,
+ * every method runs one batch of calls, so that disturbances affect all methods equally. {@code
+ * getppid} is the cheapest call that really enters the kernel. {@code pread} and {@code pwrite}
+ * copy 4 KiB between memory and the page cache and never wait for the device. FFM stands for {@code
+ * java.lang.foreign}.
  */
 public final class CallBench {
     private static final int CALLS_PER_BATCH = 2000;
@@ -31,9 +32,8 @@ public final class CallBench {
     private static final int BLOCK_BYTES = 4096;
     private static final int BLOCKS = 64;
 
-    /** Numbers of system calls, for the machine code, which only exists for x86-64. */
+    // The numbers of the system calls on x86-64, the only processor that the machine code runs on.
     private static final int SYS_GETPPID = 110;
-
     private static final int SYS_PREAD64 = 17;
     private static final int SYS_PWRITE64 = 18;
 
@@ -51,7 +51,7 @@ public final class CallBench {
     private static final Route DIRECT = new Route("FileChannel, direct buffer", "");
     private static final Route HEAP = new Route("FileChannel, heap buffer", "copies once more");
 
-    /** Called after each round. */
+    /** Is told after each round how many rounds are done, out of all. */
     public interface Listener {
         void round(int done, int all);
     }
@@ -64,6 +64,7 @@ public final class CallBench {
     /**
      * Prepares a measurement.
      *
+     * @param file a scratch file, which {@link #run} creates and deletes
      * @param rounds measured batches per method
      * @param seed for the order of the methods
      */
@@ -84,10 +85,10 @@ public final class CallBench {
             NativeLoop loop = NativeLoop.isSupported() ? new NativeLoop(CALLS_PER_BATCH) : null;
             try {
                 if (loop != null) {
-                    addNative(ways, loop, arena, descriptor.descriptor());
+                    addMachineCodeWays(ways, loop, arena, descriptor.descriptor());
                 }
-                ways.addAll(callsOnly(new ForeignCalls(arena)));
-                ways.addAll(transfers(arena, descriptor.descriptor(), channel));
+                ways.addAll(waysWithoutIo(new ForeignCalls(arena)));
+                ways.addAll(readAndWriteWays(arena, descriptor.descriptor(), channel));
                 return measure(ways, listener);
             } finally {
                 if (loop != null) {
@@ -138,7 +139,8 @@ public final class CallBench {
         return costs;
     }
 
-    private void addNative(List<CallWay> ways, NativeLoop loop, Arena arena, int descriptor) {
+    private void addMachineCodeWays(
+            List<CallWay> ways, NativeLoop loop, Arena arena, int descriptor) {
         MemorySegment block = arena.allocate(BLOCK_BYTES, BLOCK_BYTES);
         String remark = "minimum; reads the time-stamp counter twice per call";
         BiConsumer<String, NativeLoop.Call> add =
@@ -150,15 +152,16 @@ public final class CallBench {
                                         remark,
                                         count -> loop.runTotal(call, count, file)));
         add.accept(GETPPID, NativeLoop.Call.plain(SYS_GETPPID));
-        add.accept(READ, transfer(SYS_PREAD64, descriptor, block));
-        add.accept(WRITE, transfer(SYS_PWRITE64, descriptor, block));
+        add.accept(READ, blockCall(SYS_PREAD64, descriptor, block));
+        add.accept(WRITE, blockCall(SYS_PWRITE64, descriptor, block));
     }
 
-    private static NativeLoop.Call transfer(int number, int descriptor, MemorySegment block) {
+    private static NativeLoop.Call blockCall(int number, int descriptor, MemorySegment block) {
+        // The four zeros are the file position, its step between calls, and two unused arguments.
         return new NativeLoop.Call(number, descriptor, block.address(), BLOCK_BYTES, 0, 0, 0, 0);
     }
 
-    private List<CallWay> callsOnly(ForeignCalls foreign) {
+    private List<CallWay> waysWithoutIo(ForeignCalls foreign) {
         JnaCalls.CLibrary library = JnaCalls.byInterface();
         return List.of(
                 getppid(new Route("FFM", "plain downcall"), foreign::getppid),
@@ -176,13 +179,14 @@ public final class CallBench {
                         System::nanoTime));
     }
 
-    private List<CallWay> transfers(Arena arena, int descriptor, FileChannel channel) {
+    private List<CallWay> readAndWriteWays(Arena arena, int descriptor, FileChannel channel) {
         ForeignCalls foreign = new ForeignCalls(arena);
         MemorySegment block = arena.allocate(BLOCK_BYTES, BLOCK_BYTES);
         Pointer pointer = new Pointer(block.address());
         ByteBuffer direct = block.asByteBuffer();
         ByteBuffer heap = ByteBuffer.allocate(BLOCK_BYTES);
         return List.of(
+                // Each call reads or writes at position 0 of the file.
                 way(READ, FOREIGN, () -> foreign.pread(descriptor, block, 0)),
                 way(READ, JNA, () -> JnaCalls.pread(descriptor, pointer, BLOCK_BYTES, 0)),
                 way(READ, DIRECT, () -> channel.read(direct.clear(), 0)),
@@ -194,12 +198,12 @@ public final class CallBench {
     }
 
     private CallWay getppid(Route route, IntCall call) {
-        return new CallWay(GETPPID, route.label(), route.remark(), count -> repeat(count, call));
+        return new CallWay(GETPPID, route.label(), route.remark(), count -> timeCalls(count, call));
     }
 
     private CallWay way(String operation, Route route, LongCall call) {
         return new CallWay(
-                operation, route.label(), route.remark(), count -> repeatLong(count, call));
+                operation, route.label(), route.remark(), count -> timeLongCalls(count, call));
     }
 
     private interface IntCall {
@@ -210,7 +214,8 @@ public final class CallBench {
         long call() throws IOException;
     }
 
-    private long repeat(int count, IntCall call) {
+    /** Makes {@code count} calls, and returns their total time in nanoseconds. */
+    private long timeCalls(int count, IntCall call) {
         long sum = 0;
         long start = System.nanoTime();
         for (int i = 0; i < count; i++) {
@@ -221,7 +226,7 @@ public final class CallBench {
         return nanos;
     }
 
-    private long repeatLong(int count, LongCall call) throws IOException {
+    private long timeLongCalls(int count, LongCall call) throws IOException {
         long sum = 0;
         long start = System.nanoTime();
         for (int i = 0; i < count; i++) {

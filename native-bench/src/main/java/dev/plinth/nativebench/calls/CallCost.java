@@ -6,8 +6,8 @@ package dev.plinth.nativebench.calls;
  * @param operation the call, such as {@code getppid}
  * @param label the name of the method, such as {@code JNA, interface}
  * @param remark note about the method
- * @param medianNanos per call, median of the batches
- * @param bestNanos per call, in the fastest batch
+ * @param medianNanos the time per call in the median batch of calls
+ * @param bestNanos the time per call in the fastest batch
  */
 public record CallCost(
         String operation, String label, String remark, double medianNanos, double bestNanos) {}

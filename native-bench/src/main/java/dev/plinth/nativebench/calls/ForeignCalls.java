@@ -17,16 +17,16 @@ import java.lang.invoke.MethodHandle;
 final class ForeignCalls {
     private static final Linker LINKER = Linker.nativeLinker();
     private static final FunctionDescriptor NOTHING_TO_INT = FunctionDescriptor.of(JAVA_INT);
-    private static final FunctionDescriptor TRANSFER =
+    private static final FunctionDescriptor READ_OR_WRITE =
             FunctionDescriptor.of(JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG, JAVA_LONG);
     private static final Linker.Option ERRNO = Linker.Option.captureCallState("errno");
 
     private static final MethodHandle GETPPID = handle("getppid", NOTHING_TO_INT);
     private static final MethodHandle GETPPID_CRITICAL =
-            handle("getppid", NOTHING_TO_INT, Linker.Option.critical(false));
+            handle("getppid", NOTHING_TO_INT, Linker.Option.critical(/* allowHeapAccess= */ false));
     private static final MethodHandle GETPPID_ERRNO = handle("getppid", NOTHING_TO_INT, ERRNO);
-    private static final MethodHandle PREAD = handle("pread", TRANSFER, ERRNO);
-    private static final MethodHandle PWRITE = handle("pwrite", TRANSFER, ERRNO);
+    private static final MethodHandle PREAD = handle("pread", READ_OR_WRITE, ERRNO);
+    private static final MethodHandle PWRITE = handle("pwrite", READ_OR_WRITE, ERRNO);
 
     /** Receives errno after each call. */
     private final MemorySegment capture;

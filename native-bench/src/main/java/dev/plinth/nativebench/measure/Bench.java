@@ -26,7 +26,7 @@ import org.HdrHistogram.Histogram;
  *
  * <p>For each load, all write methods take turns in slices of about 40 ms, in a random order that
  * changes each round, until the load's share of the time is over. Disturbances from outside last
- * longer than a slice, so they affect all methods equally. So compare methods within a load, and
+ * longer than a slice, so they affect all methods equally. Compare methods only within a load, and
  * never across runs. After a slice without syncs there is an unmeasured sync, so that its data does
  * not slow down the next slice.
  *
@@ -37,8 +37,8 @@ public final class Bench {
     private static final int WARM_UP_ROUNDS = 1;
 
     /**
-     * The loads that the verdict depends on (4 KiB, one writer) get more time, because their high
-     * percentiles matter.
+     * The loads that the disk's grade depends on (4 KiB, one writer) get this many times as much
+     * time as the others, because their high percentiles matter.
      */
     private static final int BASE_WEIGHT = 3;
 
@@ -68,7 +68,8 @@ public final class Bench {
     private final Map<WritePath, WriteCursor> cursors = new EnumMap<>(WritePath.class);
     private final Map<WritePath, String> unavailable = new EnumMap<>(WritePath.class);
 
-    private final Histogram slice = Cell.newHistogram();
+    /** The latencies of the current slice. */
+    private final Histogram sliceLatency = Cell.newHistogram();
 
     private long startNanos;
 
@@ -85,13 +86,15 @@ public final class Bench {
      * Runs the measurement. It removes its files at the end, even after an error.
      *
      * @param work new directory to create below the directory in the options
-     * @param neighbourWork the same for the second writer; may be the same directory
+     * @param neighbourWork new directory for the second writer, which disturbs the measured writes;
+     *     may be equal to {@code work}
+     * @param machine describes the processors and the JVM, for the report
      */
     public BenchResult run(Path work, Path neighbourWork, String machine) throws IOException {
         StorageReport storage = new StorageInspector(system).inspect(options.directory());
         requireSpace(storage.facts().space().availableBytes());
         long wallMillis = clock.wallMillis();
-        listener.progress(0, "preparing files");
+        listener.progress(/* doneShare= */ 0, "preparing files");
         try (BenchFiles files = new BenchFiles(disk, work, options.fileBytes());
                 Arena arena = Arena.ofShared();
                 WriterTeam team = new WriterTeam(clock, Collections.max(options.depths()))) {
@@ -122,6 +125,9 @@ public final class Bench {
         }
     }
 
+    /**
+     * Applies {@code share} to the later and the earlier reading. Returns 0 if either is missing.
+     */
     private static double share(
             Optional<ProcessorTime> before,
             Optional<ProcessorTime> after,
@@ -152,14 +158,14 @@ public final class Bench {
     private List<Cell> measureAll(
             BenchFiles files, Path neighbourWork, MemorySegment bytes, WriterTeam team)
             throws IOException {
-        findUnavailable(files, bytes);
+        prepareMethods(files, bytes);
         List<DiskLoad> loads = options.loads();
-        int shares = loads.stream().mapToInt(Bench::weight).sum();
-        long nanosPerShare = options.seconds() * 1_000_000_000L / shares;
+        int totalWeight = loads.stream().mapToInt(Bench::weight).sum();
+        long nanosPerWeight = options.seconds() * 1_000_000_000L / totalWeight;
         startNanos = clock.monotonicNanos();
         List<Cell> cells = new ArrayList<>();
         try (NativeWriter nativeWriter = nativeWriter(files, bytes)) {
-            int sharesDone = 0;
+            int weightDone = 0;
             for (DiskLoad load : loads) {
                 try (SecondWriter _ =
                         new SecondWriter(
@@ -168,12 +174,12 @@ public final class Bench {
                                 neighbourWork,
                                 options.fileBytes(),
                                 load.interference())) {
-                    Turn turn = new Turn(load, files, bytes, team, nativeWriter);
-                    double from = (double) sharesDone / shares;
-                    double to = (double) (sharesDone + weight(load)) / shares;
-                    cells.addAll(turn.run(nanosPerShare * weight(load), from, to));
+                    LoadRun loadRun = new LoadRun(load, files, bytes, team, nativeWriter);
+                    double from = (double) weightDone / totalWeight;
+                    double to = (double) (weightDone + weight(load)) / totalWeight;
+                    cells.addAll(loadRun.run(nanosPerWeight * weight(load), from, to));
                 }
-                sharesDone += weight(load);
+                weightDone += weight(load);
             }
         }
         return cells;
@@ -183,8 +189,11 @@ public final class Bench {
         return load.depth() == 1 && load.sizeBytes() == 4096 ? BASE_WEIGHT : 1;
     }
 
-    /** Tries each method once. Notes those that the kernel refuses, with its error message. */
-    private void findUnavailable(BenchFiles files, MemorySegment bytes) {
+    /**
+     * Creates the cursor of each method, and tries one write with it. Methods that do not work here
+     * go into {@link #unavailable}, with the reason.
+     */
+    private void prepareMethods(BenchFiles files, MemorySegment bytes) {
         for (WritePath path : options.paths()) {
             cursors.put(path, new WriteCursor(path.content(), files.fileBytes()));
             if (path.isDirect() && files.directRefusal() != null) {
@@ -196,7 +205,7 @@ public final class Bench {
             } else {
                 try {
                     int length = Math.max(TRIAL_BYTES, files.directAlignmentBytes());
-                    writer(path, files).write(bytes.asSlice(0, length), 0);
+                    writer(path, files).write(bytes.asSlice(0, length), /* position= */ 0);
                     files.renew(path.content());
                 } catch (IOException e) {
                     unavailable.put(path, String.valueOf(e.getMessage()));
@@ -225,7 +234,7 @@ public final class Bench {
     }
 
     /** Measures all methods under one load. */
-    private final class Turn {
+    private final class LoadRun {
         private final DiskLoad load;
         private final BenchFiles files;
         private final MemorySegment bytes;
@@ -233,7 +242,7 @@ public final class Bench {
         private final NativeWriter nativeWriter;
         private final Map<WritePath, Cell> cells = new EnumMap<>(WritePath.class);
 
-        Turn(
+        LoadRun(
                 DiskLoad load,
                 BenchFiles files,
                 MemorySegment bytes,
@@ -250,7 +259,7 @@ public final class Bench {
          * Measures until the time is over.
          *
          * @param from progress of the whole run at the start, from 0 to 1
-         * @param to the same at the end
+         * @param to progress of the whole run at the end
          */
         List<Cell> run(long budgetNanos, double from, double to) throws IOException {
             List<WritePath> order = new ArrayList<>();
@@ -271,7 +280,7 @@ public final class Bench {
             for (int round = 0; end - begin < budgetNanos || round <= WARM_UP_ROUNDS; round++) {
                 Collections.shuffle(order, random);
                 for (WritePath path : order) {
-                    slice(path, round >= WARM_UP_ROUNDS);
+                    runSlice(path, /* isMeasured= */ round >= WARM_UP_ROUNDS);
                     end = clock.monotonicNanos();
                     double share = Math.min(1.0, (double) (end - begin) / budgetNanos);
                     listener.progress(from + (to - from) * share, load.title());
@@ -291,21 +300,21 @@ public final class Bench {
             return path != WritePath.NATIVE_LOOP || load.depth() == 1;
         }
 
-        private void slice(WritePath path, boolean isMeasured) throws IOException {
-            slice.reset();
+        private void runSlice(WritePath path, boolean isMeasured) throws IOException {
+            sliceLatency.reset();
             if (cursor(path).isUsedUp(load.sizeBytes())) {
                 renew(path);
             }
             long start = clock.monotonicNanos();
             long took =
                     path == WritePath.NATIVE_LOOP
-                            ? nativeWriter.run(load.sizeBytes(), SLICE_NANOS, clock, slice)
+                            ? nativeWriter.run(load.sizeBytes(), SLICE_NANOS, clock, sliceLatency)
                             : writeFromJava(path);
             if (!path.isDurable()) {
                 files.file(path.content()).fdatasync();
             }
             if (isMeasured) {
-                Objects.requireNonNull(cells.get(path)).add(start - startNanos, took, slice);
+                Objects.requireNonNull(cells.get(path)).add(start - startNanos, took, sliceLatency);
             }
         }
 
@@ -318,13 +327,14 @@ public final class Bench {
             cursor(path).restart();
         }
 
+        /** Writes for one slice, and returns how many nanoseconds that took. */
         private long writeFromJava(WritePath path) throws IOException {
             PathWriter writer = writer(path, files);
             if (load.depth() > 1) {
-                return team.run(writer, load.depth(), bytes, SLICE_NANOS, slice);
+                return team.run(writer, load.depth(), bytes, SLICE_NANOS, sliceLatency);
             }
             long start = clock.monotonicNanos();
-            return writer.run(bytes, start + SLICE_NANOS, slice) - start;
+            return writer.run(bytes, start + SLICE_NANOS, sliceLatency) - start;
         }
     }
 }

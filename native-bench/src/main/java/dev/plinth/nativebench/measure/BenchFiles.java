@@ -15,8 +15,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files that {@link Bench} writes to, in a temporary directory. There is one file per kind of
- * content, so direct and buffered writes never go to the same file. Only the thread of the
+ * The files that {@link Bench} writes to, in a temporary directory. There is one file for each
+ * {@link WritePath.Content} (zeroed for direct writes, zeroed for buffered writes, only allocated,
+ * or growing), so direct and buffered writes never go to the same file. Only the thread of the
  * benchmark uses this class; writers get the open files.
  */
 final class BenchFiles implements AutoCloseable {
@@ -40,6 +41,7 @@ final class BenchFiles implements AutoCloseable {
         this.fileBytes = fileBytes;
     }
 
+    /** Creates the directory and the files, and measures how fast a file is filled with zeros. */
     void create(Clock clock) throws IOException {
         disk.createDirectory(directory, Disk.OWNER_DIRECTORY);
         isCreated = true;
@@ -47,7 +49,9 @@ final class BenchFiles implements AutoCloseable {
         fillWithZeros(disk, direct, fileBytes);
         directAlignmentBytes = disk.status(direct).directAlignment();
         try {
-            DiskFile file = disk.open(direct, 0, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.DIRECT);
+            DiskFile file =
+                    disk.open(
+                            direct, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.DIRECT);
             files.put(WritePath.Content.ZEROED_DIRECT, file);
         } catch (IOException e) {
             directRefusal = String.valueOf(e.getMessage());
@@ -97,8 +101,8 @@ final class BenchFiles implements AutoCloseable {
     }
 
     /**
-     * Resets a file to its initial state: empty, or allocated but never written. Not part of the
-     * measurement.
+     * Resets a file to its initial state: empty, or allocated but never written. A zeroed file is
+     * only synced. This is not part of the measurement.
      */
     void renew(WritePath.Content content) throws IOException {
         DiskFile file = file(content);
@@ -106,7 +110,7 @@ final class BenchFiles implements AutoCloseable {
             case GROWING -> file.ftruncate(0);
             case FALLOCATED -> {
                 file.ftruncate(0);
-                file.fallocate(AllocateMode.EXTEND, 0, fileBytes);
+                file.fallocate(AllocateMode.EXTEND, /* position= */ 0, fileBytes);
             }
             case ZEROED_DIRECT, ZEROED_BUFFERED -> {}
         }
@@ -134,6 +138,7 @@ final class BenchFiles implements AutoCloseable {
         return directRefusal;
     }
 
+    /** The alignment that direct writes need; 0 or negative if the kernel reports none. */
     int directAlignmentBytes() {
         return directAlignmentBytes;
     }

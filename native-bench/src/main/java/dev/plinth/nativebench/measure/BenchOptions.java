@@ -7,15 +7,16 @@ import java.util.List;
 /**
  * The settings of {@code plinth disk bench}.
  *
- * @param directory future directory of the log; the benchmark creates its files in a new directory
- *     below it
- * @param neighbourDirectory directory for the second writer; may be the same
+ * @param directory the directory that is to hold a member's log; the benchmark creates its files in
+ *     a new directory below it
+ * @param neighbourDirectory directory for the second writer, which disturbs the measured writes;
+ *     may be equal to {@code directory}
  * @param seconds total time, without the preparation
  * @param sizes bytes per write
  * @param depths numbers of concurrent writers
  * @param interferences kinds of second writer
  * @param paths the write methods to compare
- * @param fileBytes size of each of the four files
+ * @param fileBytes size of each of the four files that the methods write to
  * @param seed for the order of the methods, and the bytes to write
  */
 public record BenchOptions(
@@ -49,8 +50,8 @@ public record BenchOptions(
     }
 
     /**
-     * All combinations of size, depth and second writer, in the order of the options. The defaults
-     * start with those that the verdict needs.
+     * All combinations of size, depth and second writer, in the order of the options. With the
+     * default options, the loads that decide the disk's grade come first.
      */
     public List<DiskLoad> loads() {
         List<DiskLoad> loads = new ArrayList<>();

@@ -46,7 +46,7 @@ public record BenchResult(
         return cells.stream().filter(cell -> cell.load().equals(load)).toList();
     }
 
-    /** A cell, if it was measured. */
+    /** The figures of one method under one load; empty if no write was measured. */
     public Optional<Cell> cell(WritePath path, DiskLoad load) {
         return cells.stream()
                 .filter(cell -> cell.path() == path && cell.load().equals(load))

@@ -9,7 +9,7 @@ import org.HdrHistogram.Histogram;
  * in the matrix of methods and loads. Only one thread writes.
  */
 public final class Cell {
-    /** Longer latencies count as this. */
+    /** The highest latency that is recorded. Longer ones count as this value. */
     static final long LATENCY_NANOS_MAX = 60_000_000_000L;
 
     /** Precision of the latencies. */
@@ -39,6 +39,7 @@ public final class Cell {
         return new Histogram(1, LATENCY_NANOS_MAX, SIGNIFICANT_DIGITS);
     }
 
+    /** Adds the latencies of a slice that began at {@code atNanos} and lasted {@code tookNanos}. */
     void add(long atNanos, long tookNanos, Histogram slice) {
         if (slice.getTotalCount() == 0) {
             return;
@@ -74,7 +75,7 @@ public final class Cell {
         return latency.getValueAtPercentile(percent);
     }
 
-    /** Whether there were enough writes for this percentile. */
+    /** Whether there were enough writes for this percentile, such as 1,000 for 99.9. */
     public boolean supports(double percent) {
         return count() * (100 - percent) / 100 >= 1;
     }

@@ -20,6 +20,7 @@ public enum Interference {
         return label;
     }
 
+    /** A description for the reports. */
     public String text() {
         return text;
     }

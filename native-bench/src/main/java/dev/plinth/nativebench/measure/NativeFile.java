@@ -11,7 +11,7 @@ import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 
 /**
- * A raw file descriptor for the system calls of {@link NativeLoop}. The product's file class does
+ * A raw file descriptor for the system calls of {@link NativeLoop}. Plinth's {@code DiskFile} does
  * not expose its descriptors.
  */
 public final class NativeFile implements AutoCloseable {
@@ -35,7 +35,7 @@ public final class NativeFile implements AutoCloseable {
     public NativeFile(Path path, int flags) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment name = arena.allocateFrom(path.toString());
-            descriptor = (int) OPEN.invokeExact(name, flags, 0);
+            descriptor = (int) OPEN.invokeExact(name, flags, 0); // the mode 0 is unused
         } catch (Throwable e) {
             throw new IllegalStateException(e);
         }

@@ -14,9 +14,9 @@ import java.nio.file.Path;
 import java.util.HexFormat;
 
 /**
- * Repeats a system call in machine code, to show its cost without Java. That includes reading the
- * time-stamp counter twice instead of calling the clock. All figures from Java are compared with
- * this.
+ * Repeats a system call in machine code, to show its cost without Java. The loop times each call
+ * itself, by reading the processor's time-stamp counter before and after it. Its figures are the
+ * baseline for those from Java.
  *
  * <p>Works only on x86-64 (see {@link #isSupported}), and only if the kernel allows executable
  * memory. The code has 116 bytes and follows the C calling convention {@code long loop(ticks,
@@ -37,7 +37,7 @@ import java.util.HexFormat;
  *   out:  pop all; ret
  * </pre>
  *
- * Not thread-safe.
+ * <p>Not thread-safe.
  */
 public final class NativeLoop implements AutoCloseable {
     private static final HexFormat HEX = HexFormat.of();
@@ -59,12 +59,15 @@ public final class NativeLoop implements AutoCloseable {
     private static final int PROT_WRITE = 2;
     private static final int PROT_EXEC = 4;
     private static final int MAP_PRIVATE_ANONYMOUS = 0x22;
+
+    /** The length of {@code args}: six arguments and the stride. */
     private static final int ARGUMENTS = 7;
+
     private static final int SYS_GETPPID = 110;
     private static final long CALIBRATION_NANOS = 100_000_000;
 
     private final Arena arena = Arena.ofShared();
-    private final long page;
+    private final long codeAddress;
     private final MethodHandle loop;
     private final MethodHandle munmap;
     private final MemorySegment ticks;
@@ -97,11 +100,12 @@ public final class NativeLoop implements AutoCloseable {
                         "mprotect",
                         FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT));
         munmap = function(linker, "munmap", FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_LONG));
-        page = install(mmap, mprotect);
+        codeAddress = install(mmap, mprotect);
         loop =
                 linker.downcallHandle(
-                        MemorySegment.ofAddress(page),
+                        MemorySegment.ofAddress(codeAddress),
                         FunctionDescriptor.of(JAVA_LONG, ADDRESS, JAVA_LONG, JAVA_LONG, ADDRESS));
+        // Each call stores two ticks. Both arrays are aligned to a cache line of 64 bytes.
         ticks = arena.allocate((long) countMax * 2 * Long.BYTES, 64);
         arguments = arena.allocate((long) ARGUMENTS * Long.BYTES, 64);
         nanosPerTick = calibrate();
@@ -117,8 +121,10 @@ public final class NativeLoop implements AutoCloseable {
         return linker.downcallHandle(linker.defaultLookup().find(name).orElseThrow(), descriptor);
     }
 
+    /** Copies the code to a new executable page, and returns its address. */
     private static long install(MethodHandle mmap, MethodHandle mprotect) {
         try {
+            // An anonymous mapping: any address, no descriptor (-1), no offset.
             long address =
                     (long)
                             mmap.invokeExact(
@@ -148,9 +154,14 @@ public final class NativeLoop implements AutoCloseable {
         }
     }
 
-    /** A system call with its arguments. The fourth one grows by {@code stride} after each call. */
+    /**
+     * A system call with its number and its six arguments, {@code a0} to {@code a5}. After each
+     * call, the loop adds {@code stride} to {@code a3}, which is the file position of reads and
+     * writes.
+     */
     public record Call(
             int number, long a0, long a1, long a2, long a3, long stride, long a4, long a5) {
+        /** A call without arguments. */
         public static Call plain(int number) {
             return new Call(number, 0, 0, 0, 0, 0, 0, 0);
         }
@@ -160,7 +171,7 @@ public final class NativeLoop implements AutoCloseable {
      * Runs the loop.
      *
      * @param path for error messages
-     * @return nanoseconds of each call, of length {@code count}
+     * @return the duration of each of the {@code count} calls, in nanoseconds
      */
     public long[] run(Call call, int count, Path path) throws PosixException {
         if (count > countMax) {
@@ -206,7 +217,10 @@ public final class NativeLoop implements AutoCloseable {
         }
     }
 
-    /** Compares the counter with the clock for a tenth of a second. */
+    /**
+     * Returns the nanoseconds per tick, by comparing the counter with the clock for a tenth of a
+     * second.
+     */
     private double calibrate() {
         long startTick = tickNow();
         long start = System.nanoTime();
@@ -217,6 +231,9 @@ public final class NativeLoop implements AutoCloseable {
         return (double) (end - start) / (tickNow() - startTick);
     }
 
+    /**
+     * Reads the time-stamp counter. Java cannot do that, so this runs the loop for one cheap call.
+     */
     private long tickNow() {
         try {
             invoke(Call.plain(SYS_GETPPID), 1, Path.of("getppid"));
@@ -229,7 +246,7 @@ public final class NativeLoop implements AutoCloseable {
     @Override
     public void close() {
         try {
-            int result = (int) munmap.invokeExact(page, (long) PAGE_BYTES);
+            int result = (int) munmap.invokeExact(codeAddress, (long) PAGE_BYTES);
             if (result != 0) {
                 throw new IllegalStateException("munmap: " + result);
             }

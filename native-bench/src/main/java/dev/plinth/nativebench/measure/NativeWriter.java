@@ -19,25 +19,25 @@ final class NativeWriter implements AutoCloseable {
 
     /**
      * Size of the first batch. We choose the size of the others by the latency of the last writes,
-     * so that a batch ends within its slice.
+     * so that a batch ends within its <em>slice</em>, the period for which {@link #run} writes.
      */
     private static final int BATCH_FIRST = 4;
 
     private static final int SYS_PWRITEV2 = 328;
     private static final int RWF_DSYNC = 2;
 
-    private final @Nullable Open open;
+    private final @Nullable Resources resources;
     private long position;
 
     /** Mean latency of the last batch; 0 before the first one. */
-    private long lastNanos;
+    private long lastMeanNanos;
 
     /**
      * What a writer needs while it is enabled.
      *
      * @param vector address and length of the bytes to write, as the system call expects them
      */
-    private record Open(
+    private record Resources(
             Path path,
             NativeLoop loop,
             NativeFile file,
@@ -53,12 +53,12 @@ final class NativeWriter implements AutoCloseable {
      */
     NativeWriter(@Nullable Path path, MemorySegment bytes, long fileBytes) {
         if (path == null) {
-            open = null;
+            resources = null;
             return;
         }
         Arena arena = Arena.ofShared();
-        open =
-                new Open(
+        resources =
+                new Resources(
                         path,
                         new NativeLoop(BATCH_MAX),
                         new NativeFile(path, NativeFile.O_RDWR | NativeFile.O_DIRECT),
@@ -68,53 +68,56 @@ final class NativeWriter implements AutoCloseable {
                         fileBytes);
     }
 
-    /** Writes for one slice, and returns how long it took. */
-    long run(int sizeBytes, long nanos, Clock clock, Histogram latency) throws PosixException {
-        if (open == null) {
+    /**
+     * Writes for about {@code sliceNanos}, adds each write's time to {@code latency}, and returns
+     * how long it took.
+     */
+    long run(int sizeBytes, long sliceNanos, Clock clock, Histogram latency) throws PosixException {
+        if (resources == null) {
             throw new IllegalStateException("no native loop");
         }
-        open.vector.set(JAVA_LONG, 0, open.bytes.address());
-        open.vector.set(JAVA_LONG, 8, sizeBytes);
+        resources.vector.set(JAVA_LONG, 0, resources.bytes.address());
+        resources.vector.set(JAVA_LONG, 8, sizeBytes);
         long start = clock.monotonicNanos();
         long passed = 0;
-        while (passed < nanos) {
-            int count = batch(nanos - passed, open.fileBytes / sizeBytes);
-            if (position + (long) count * sizeBytes > open.fileBytes) {
+        while (passed < sliceNanos) {
+            int count = nextBatchSize(sliceNanos - passed, resources.fileBytes / sizeBytes);
+            if (position + (long) count * sizeBytes > resources.fileBytes) {
                 position = 0;
             }
             NativeLoop.Call call =
                     new NativeLoop.Call(
                             SYS_PWRITEV2,
-                            open.file.descriptor(),
-                            open.vector.address(),
-                            1,
+                            resources.file.descriptor(),
+                            resources.vector.address(),
+                            1, // the number of vectors
                             position,
-                            sizeBytes,
-                            0,
+                            /* stride= */ sizeBytes,
+                            0, // the high half of the position, unused on 64 bits
                             RWF_DSYNC);
             long sum = 0;
-            for (long one : open.loop.run(call, count, open.path)) {
-                latency.recordValue(PathWriter.clamp(one));
-                sum += one;
+            for (long writeNanos : resources.loop.run(call, count, resources.path)) {
+                latency.recordValue(PathWriter.clamp(writeNanos));
+                sum += writeNanos;
             }
-            lastNanos = sum / count;
+            lastMeanNanos = sum / count;
             position += (long) count * sizeBytes;
             passed = clock.monotonicNanos() - start;
         }
         return passed;
     }
 
-    private int batch(long leftNanos, long writesInFile) {
-        long fitting = lastNanos == 0 ? BATCH_FIRST : leftNanos / lastNanos;
+    private int nextBatchSize(long leftNanos, long writesInFile) {
+        long fitting = lastMeanNanos == 0 ? BATCH_FIRST : leftNanos / lastMeanNanos;
         return (int) Math.clamp(fitting, 1, Math.min(BATCH_MAX, writesInFile));
     }
 
     @Override
     public void close() {
-        if (open != null) {
-            open.file.close();
-            open.loop.close();
-            open.arena.close();
+        if (resources != null) {
+            resources.file.close();
+            resources.loop.close();
+            resources.arena.close();
         }
     }
 }

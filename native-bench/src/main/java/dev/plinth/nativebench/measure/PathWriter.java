@@ -24,8 +24,8 @@ final class PathWriter {
     }
 
     /**
-     * Writes until the deadline or the end of the file. If the file has room, it writes at least
-     * once. Returns the clock's time after the last write.
+     * Writes {@code bytes} repeatedly, until the deadline or until the cursor has no position left.
+     * If the file has room, it writes at least once. Returns the clock's time after the last write.
      */
     long run(MemorySegment bytes, long deadlineNanos, Histogram latency) throws IOException {
         int size = (int) bytes.byteSize();
@@ -51,7 +51,7 @@ final class PathWriter {
     void write(MemorySegment bytes, long position) throws IOException {
         switch (path) {
             case DIRECT_DSYNC, BUFFERED_DSYNC ->
-                    file.pwriteDsync(bytes, 0, bytes.byteSize(), position);
+                    file.pwriteDsync(bytes, /* offsetInSource= */ 0, bytes.byteSize(), position);
             case DIRECT_FDATASYNC, BUFFERED_FDATASYNC, FALLOCATE, APPEND -> {
                 file.pwrite(bytes, position);
                 file.fdatasync();

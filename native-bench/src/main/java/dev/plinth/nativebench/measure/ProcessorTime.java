@@ -11,10 +11,11 @@ import java.util.Optional;
  * cpu  user nice system idle iowait irq softirq steal guest guest_nice
  * </pre>
  *
- * We need this because a thread has to wake up after each commit. If no processor is free, we
- * measure the scheduler instead of the disk.
+ * The disk benchmark needs this because a thread has to wake up after each durable write. If no
+ * processor is free, the benchmark measures the scheduler instead of the disk.
  */
 record ProcessorTime(long busyTicks, long idleTicks, long stolenTicks) {
+    /** The word {@code cpu} and the eight numbers up to {@code steal}. */
     private static final int FIELDS_MIN = 9;
 
     /** The time so far; empty if the kernel does not provide it. */
@@ -35,6 +36,7 @@ record ProcessorTime(long busyTicks, long idleTicks, long stolenTicks) {
             }
             ticks[i] = Long.parseLong(fields[i]);
         }
+        // Busy is user, nice, system, irq and softirq. Idle includes iowait.
         long busy = ticks[1] + ticks[2] + ticks[3] + ticks[6] + ticks[7];
         return Optional.of(new ProcessorTime(busy, ticks[4] + ticks[5], ticks[8]));
     }
@@ -48,7 +50,10 @@ record ProcessorTime(long busyTicks, long idleTicks, long stolenTicks) {
         return all <= 0 ? 0 : (double) (busyTicks - earlier.busyTicks + stolen(earlier)) / all;
     }
 
-    /** Share of the time since an earlier moment in which the host ran other machines on them. */
+    /**
+     * Share of the time since an earlier moment in which the host gave the processors to other
+     * virtual machines.
+     */
     double stolenShareSince(ProcessorTime earlier) {
         long all = allTicks() - earlier.allTicks();
         return all <= 0 ? 0 : (double) stolen(earlier) / all;

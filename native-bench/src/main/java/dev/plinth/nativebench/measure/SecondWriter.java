@@ -56,9 +56,9 @@ final class SecondWriter implements AutoCloseable {
             MemorySegment bytes = arena.allocate(FILL_BYTES, PAGE_BYTES);
             // FILL writes zeros. The others write data that no device can compress.
             if (kind != Interference.FILL) {
-                Noise.fill(bytes, 7);
+                Noise.fill(bytes, /* seed= */ 7);
             }
-            SplittableRandom random = new SplittableRandom(11);
+            SplittableRandom random = new SplittableRandom(/* seed= */ 11);
             long position = 0;
             long due = clock.monotonicNanos();
             while (!stop.await(Math.max(0, due - clock.monotonicNanos()), TimeUnit.NANOSECONDS)) {
@@ -79,7 +79,10 @@ final class SecondWriter implements AutoCloseable {
                 : disk.open(file, Disk.OWNER_FILE, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.CREATE);
     }
 
-    /** Makes one step and returns the position for the next one. */
+    /**
+     * Does the writes of one period, or empties the file if it is full. Returns the position for
+     * the next call.
+     */
     private long step(DiskFile target, MemorySegment bytes, SplittableRandom random, long position)
             throws IOException {
         switch (kind) {

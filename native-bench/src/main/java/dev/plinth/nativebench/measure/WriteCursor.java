@@ -4,7 +4,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Chooses the file position of each write of the disk benchmark. Writes follow each other through
- * the file, and start again at the beginning if the method overwrites. Thread-safe.
+ * the file, and start again at the beginning of a zeroed file. The other files must be reset once
+ * they are full. Thread-safe.
  */
 final class WriteCursor {
     private final WritePath.Content content;
@@ -31,7 +32,7 @@ final class WriteCursor {
         }
     }
 
-    /** Whether the method overwrites the file instead of needing a new one. */
+    /** Whether writes start again at the beginning of a full file, without a reset. */
     private boolean wraps() {
         return content == WritePath.Content.ZEROED_DIRECT
                 || content == WritePath.Content.ZEROED_BUFFERED;

@@ -10,49 +10,49 @@ public enum WritePath {
             "zeroed file, O_DIRECT, pwritev2(RWF_DSYNC)",
             "Plinth",
             Content.ZEROED_DIRECT,
-            true),
+            /* durable= */ true),
     DIRECT_FDATASYNC(
             "direct-fdatasync",
             "zeroed file, O_DIRECT, pwrite + fdatasync",
             "Plinth without RWF_DSYNC",
             Content.ZEROED_DIRECT,
-            true),
+            /* durable= */ true),
     BUFFERED_DSYNC(
             "buffered-dsync",
             "zeroed file, page cache, pwritev2(RWF_DSYNC)",
             "Plinth without O_DIRECT",
             Content.ZEROED_BUFFERED,
-            true),
+            /* durable= */ true),
     BUFFERED_FDATASYNC(
             "buffered-fdatasync",
             "zeroed file, page cache, pwrite + fdatasync",
             "Plinth's last resort",
             Content.ZEROED_BUFFERED,
-            true),
+            /* durable= */ true),
     FALLOCATE(
             "fallocate",
             "fallocated file, page cache, pwrite + fdatasync",
             "etcd",
             Content.FALLOCATED,
-            true),
+            /* durable= */ true),
     APPEND(
             "append",
             "growing file, page cache, pwrite + fdatasync",
             "what the usual fio recipe measures",
             Content.GROWING,
-            true),
+            /* durable= */ true),
     NATIVE_LOOP(
             "native-loop",
             "like direct-dsync, in a loop of machine code",
             "minimum without Java",
             Content.ZEROED_DIRECT,
-            true),
+            /* durable= */ true),
     NO_SYNC(
             "no-sync",
             "zeroed file, O_DIRECT, no sync",
             "not durable: minimum for the device",
             Content.ZEROED_DIRECT,
-            false);
+            /* durable= */ false);
 
     /** The state of the file before a write, and for zeroed files how they are opened. */
     enum Content {

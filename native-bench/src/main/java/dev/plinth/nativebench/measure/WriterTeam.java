@@ -39,14 +39,14 @@ final class WriterTeam implements AutoCloseable {
      * @param latency receives the latencies of all writers
      * @return time from the start of the first write to the end of the last
      */
-    long run(PathWriter writer, int depth, MemorySegment bytes, long nanos, Histogram latency)
+    long run(PathWriter writer, int depth, MemorySegment bytes, long sliceNanos, Histogram latency)
             throws IOException {
         CyclicBarrier start = new CyclicBarrier(depth);
         List<Future<Span>> spans = new ArrayList<>();
         for (int i = 0; i < depth; i++) {
-            Histogram own = latencies.get(i);
-            own.reset();
-            spans.add(threads.submit(() -> write(writer, bytes, nanos, start, own)));
+            Histogram writerLatency = latencies.get(i);
+            writerLatency.reset();
+            spans.add(threads.submit(() -> write(writer, bytes, sliceNanos, start, writerLatency)));
         }
         long begin = Long.MAX_VALUE;
         long end = Long.MIN_VALUE;
@@ -64,13 +64,13 @@ final class WriterTeam implements AutoCloseable {
     private Span write(
             PathWriter writer,
             MemorySegment bytes,
-            long nanos,
+            long sliceNanos,
             CyclicBarrier start,
             Histogram latency)
             throws IOException, InterruptedException, BrokenBarrierException {
         start.await();
         long begin = clock.monotonicNanos();
-        return new Span(begin, writer.run(bytes, begin + nanos, latency));
+        return new Span(begin, writer.run(bytes, begin + sliceNanos, latency));
     }
 
     private static Span await(Future<Span> span) throws IOException {

@@ -68,6 +68,7 @@ public final class BenchJson {
         json.endArray().endObject();
     }
 
+    /** Writes the figures of one write method under one load. */
     private static void write(Cell cell, JsonWriter json) throws IOException {
         json.beginObject();
         json.name("path").value(cell.path().label());
@@ -97,6 +98,7 @@ public final class BenchJson {
      * Skips empty ranges.
      */
     private static void histogram(Cell cell, JsonWriter json) throws IOException {
+        // The first range ends at 1000 ns, and each bound is 1.2 times the one before.
         for (HistogramIterationValue value : cell.latency().logarithmicBucketValues(1000, 1.2)) {
             if (value.getCountAddedInThisIterationStep() > 0) {
                 json.beginArray()
@@ -107,7 +109,10 @@ public final class BenchJson {
         }
     }
 
-    /** Writes a triple for each slice: its start, its median latency and its largest one. */
+    /**
+     * Writes a triple for each slice, a period of about 40 ms in which one method wrote: its start,
+     * its median latency and its largest one.
+     */
     private static void series(Cell cell, JsonWriter json) throws IOException {
         for (Cell.Point point : cell.points()) {
             json.beginArray()

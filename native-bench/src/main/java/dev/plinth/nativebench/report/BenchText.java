@@ -15,7 +15,7 @@ public final class BenchText {
     public static String of(BenchResult result, Verdict verdict) {
         StringBuilder text = new StringBuilder();
         for (DiskLoad load : result.loads()) {
-            table(result, load, text);
+            appendTable(result, load, text);
         }
         text.append(
                 String.format(
@@ -34,7 +34,7 @@ public final class BenchText {
         return text.toString();
     }
 
-    private static void table(BenchResult result, DiskLoad load, StringBuilder text) {
+    private static void appendTable(BenchResult result, DiskLoad load, StringBuilder text) {
         text.append(load.title()).append(System.lineSeparator());
         text.append(
                 "  %-19s %9s %9s %9s %9s %9s %10s%n"

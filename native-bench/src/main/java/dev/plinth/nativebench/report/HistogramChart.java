@@ -12,9 +12,10 @@ import org.HdrHistogram.HistogramIterationValue;
  * writer.
  */
 final class HistogramChart {
+    // Vertical positions and heights are in pixels. Horizontal ones are in percent of the width.
     private static final int TOP = 18;
     private static final int BOTTOM = 132;
-    private static final int AXIS = 26;
+    private static final int AXIS_HEIGHT = 26;
     private static final int COLUMNS = 64;
 
     /** Width of all columns together, in percent. One percent stays free on each side. */
@@ -22,17 +23,18 @@ final class HistogramChart {
 
     private HistogramChart() {}
 
-    static String draw(Cell alone, Optional<Cell> beside, Axis scale) {
+    static String draw(Cell alone, Optional<Cell> withSecondWriter, Axis scale) {
         double[] shares = shares(alone, scale);
-        double[] besideShares = beside.map(b -> shares(b, scale)).orElse(new double[COLUMNS]);
+        double[] secondWriterShares =
+                withSecondWriter.map(b -> shares(b, scale)).orElse(new double[COLUMNS]);
         double highest = 0;
         for (int i = 0; i < COLUMNS; i++) {
-            highest = Math.max(highest, Math.max(shares[i], besideShares[i]));
+            highest = Math.max(highest, Math.max(shares[i], secondWriterShares[i]));
         }
         String style = PathStyle.of(alone.path());
         Svg svg =
                 new Svg(
-                        BOTTOM + AXIS,
+                        BOTTOM + AXIS_HEIGHT,
                         "Latencies of " + alone.path().label() + ", " + alone.load().title());
         scale.drawAcross(svg, TOP, BOTTOM, Units::roundTime);
         double width = WIDTH / COLUMNS;
@@ -40,19 +42,25 @@ final class HistogramChart {
             if (shares[i] > 0) {
                 // At least one pixel, so that rare latencies can be seen.
                 double height = Math.max(1, (BOTTOM - TOP) * shares[i] / highest);
+                // The factor 0.94 leaves a gap between the columns.
                 svg.rectangle(
-                        1 + i * width, BOTTOM - height, width * 0.94, height, "fill " + style, "");
+                        1 + i * width,
+                        BOTTOM - height,
+                        width * 0.94,
+                        height,
+                        "fill " + style,
+                        /* details= */ "");
             }
         }
-        if (beside.isPresent()) {
-            outline(svg, besideShares, highest);
+        if (withSecondWriter.isPresent()) {
+            drawOutline(svg, secondWriterShares, highest);
         }
-        marker(svg, scale, alone, 50, "p50", "end");
-        marker(svg, scale, alone, 99, "p99", "start");
+        drawMarker(svg, scale, alone, 50, "p50", "end");
+        drawMarker(svg, scale, alone, 99, "p99", "start");
         return svg.toString();
     }
 
-    private static void outline(Svg svg, double[] shares, double highest) {
+    private static void drawOutline(Svg svg, double[] shares, double highest) {
         double width = WIDTH / COLUMNS;
         double previous = BOTTOM;
         for (int i = 0; i < COLUMNS; i++) {
@@ -68,15 +76,18 @@ final class HistogramChart {
         }
     }
 
-    private static void marker(
+    /** Draws a vertical line at a percentile, with its name above it. */
+    private static void drawMarker(
             Svg svg, Axis scale, Cell cell, double percent, String name, String anchor) {
         double x = scale.at((double) cell.percentile(percent));
         svg.line(x, TOP - 4, x, BOTTOM, "marker");
 
-        String fitting = x > 90 ? "end" : x < 10 ? "start" : anchor;
-        svg.letters(x, TOP - 7, fitting, "tick", name);
+        // Near an edge of the image, turn the label inward so that it is not cut off.
+        String fittingAnchor = x > 90 ? "end" : x < 10 ? "start" : anchor;
+        svg.letters(x, TOP - 7, fittingAnchor, "tick", name);
     }
 
+    /** Returns, for each column, the share of all writes whose latency falls into it. */
     private static double[] shares(Cell cell, Axis scale) {
         double[] shares = new double[COLUMNS];
         for (HistogramIterationValue value : cell.latency().recordedValues()) {

@@ -27,6 +27,8 @@ import java.util.Optional;
  * follows the reader's light or dark theme. The order follows the reader's questions: Is the disk
  * good? How do the write methods compare? How much do single writes vary, and when? Then come all
  * figures, the storage below, and how to read the report.
+ *
+ * <p>A {@link Cell} has the figures of one write method ({@link WritePath}) under one load.
  */
 public final class HtmlReport {
     private final BenchResult result;
@@ -46,21 +48,21 @@ public final class HtmlReport {
     /** Returns the whole file. */
     public static String of(BenchResult result, Verdict verdict) {
         HtmlReport report = new HtmlReport(result, verdict);
-        report.head();
-        report.verdict();
-        report.paths();
-        report.histograms();
-        report.overTime();
-        report.matrix();
-        report.storage();
-        report.howToRead();
+        report.appendHead();
+        report.appendVerdict();
+        report.appendMethodComparison();
+        report.appendHistograms();
+        report.appendTimeCharts();
+        report.appendAllFigures();
+        report.appendStorage();
+        report.appendHowToRead();
         return HtmlPage.of(
                 "Disk bench: " + result.storage().facts().path(),
                 styleSheet(),
                 report.page.toString());
     }
 
-    private void head() {
+    private void appendHead() {
         page.append("<h1>Durable writes in ")
                 .append(escape(result.storage().facts().path().toString()))
                 .append("</h1>\n<p class=\"quiet\">")
@@ -84,7 +86,7 @@ public final class HtmlReport {
         }
     }
 
-    private void verdict() {
+    private void appendVerdict() {
         page.append("<section class=\"sheet verdict ")
                 .append(colour(verdict.grade()))
                 .append("\"><strong>")
@@ -92,7 +94,7 @@ public final class HtmlReport {
                 .append("</strong><p>")
                 .append(escape(verdict.reason()))
                 .append("</p>");
-        verdict.judged().ifPresent(this::keyFigures);
+        verdict.judged().ifPresent(this::appendKeyFigures);
         if (!verdict.advice().isEmpty()) {
             page.append("<ul>");
             verdict.advice().forEach(a -> page.append("<li>").append(escape(a)).append("</li>"));
@@ -102,26 +104,27 @@ public final class HtmlReport {
                 .append("<th>grade</th><th>p50</th><th>p99</th><th>p99 with a second writer</th>")
                 .append("<th class=\"wide\">use</th></tr>");
         for (Grade grade : Grade.values()) {
-            gradeRow(grade);
+            appendGradeRow(grade);
         }
         page.append("</table></div></details></section>\n");
     }
 
-    private void keyFigures(Cell cell) {
+    private void appendKeyFigures(Cell cell) {
         page.append("<div class=\"tiles\">");
-        key(Units.time(cell.percentile(50)), "median of " + cell.load().title());
-        key(Units.time(cell.percentile(99)), "99th percentile");
-        beside(cell)
-                .ifPresent(b -> key(Units.time(b.percentile(99)), "99th, with a second writer"));
-        key(Units.rate(cell.perSecond()), "durable writes");
+        appendTile(Units.time(cell.percentile(50)), "median of " + cell.load().title());
+        appendTile(Units.time(cell.percentile(99)), "99th percentile");
+        withSecondWriter(cell)
+                .ifPresent(b ->
+                        appendTile(Units.time(b.percentile(99)), "99th, with a second writer"));
+        appendTile(Units.rate(cell.perSecond()), "durable writes");
         page.append("</div>");
     }
 
-    private void key(String figure, String what) {
+    private void appendTile(String figure, String what) {
         page.append(HtmlPage.tile(figure, what));
     }
 
-    private void gradeRow(Grade grade) {
+    private void appendGradeRow(Grade grade) {
         page.append("<tr")
                 .append(grade == verdict.grade() ? " class=\"here\"" : "")
                 .append("><td>")
@@ -130,14 +133,14 @@ public final class HtmlReport {
         if (!grade.hasBounds() || grade == Grade.UNUSABLE) {
             page.append("<td>–</td><td>–</td><td>–</td>");
         } else {
-            bound(grade.medianMicrosMax());
-            bound(grade.p99MicrosMax());
-            bound(grade.p99BesideWriterMicrosMax());
+            appendBound(grade.medianMicrosMax());
+            appendBound(grade.p99MicrosMax());
+            appendBound(grade.p99BesideWriterMicrosMax());
         }
         page.append("<td class=\"wide\">").append(escape(grade.use())).append("</td></tr>");
     }
 
-    private void bound(long micros) {
+    private void appendBound(long micros) {
         page.append("<td>&lt; ").append(Units.roundTime(micros * 1e3)).append("</td>");
     }
 
@@ -154,8 +157,11 @@ public final class HtmlReport {
         };
     }
 
-    /** The same write method with a second writer, if that was measured. */
-    private Optional<Cell> beside(Cell cell) {
+    /**
+     * The figures of the same method and load while a second writer disturbed the disk, if that was
+     * measured.
+     */
+    private Optional<Cell> withSecondWriter(Cell cell) {
         DiskLoad load = cell.load();
         return result.cell(
                 cell.path(), new DiskLoad(load.sizeBytes(), load.depth(), Interference.DATABASE));
@@ -165,12 +171,14 @@ public final class HtmlReport {
         return result.cells(load).stream().filter(cell -> cell.count() > 0).toList();
     }
 
-    private void paths() {
-        DiskLoad loaded = new DiskLoad(base.sizeBytes(), base.depth(), Interference.DATABASE);
-        boolean both = base.interference() == Interference.NONE && !measured(loaded).isEmpty();
+    private void appendMethodComparison() {
+        DiskLoad secondWriterLoad =
+                new DiskLoad(base.sizeBytes(), base.depth(), Interference.DATABASE);
+        boolean showsBothLoads =
+                base.interference() == Interference.NONE && !measured(secondWriterLoad).isEmpty();
         List<Cell> shown = new ArrayList<>(measured(base));
-        if (both) {
-            shown.addAll(measured(loaded));
+        if (showsBothLoads) {
+            shown.addAll(measured(secondWriterLoad));
         }
         Axis scale = RangeChart.scale(shown);
         page.append("<h2>Write methods, ")
@@ -181,11 +189,13 @@ public final class HtmlReport {
                                 + " class=\"sheet\">")
                 .append(RangeChart.draw("Write methods, " + base.title(), measured(base), scale))
                 .append("</div>");
-        if (both) {
+        if (showsBothLoads) {
             page.append("<h3>The same with a second writer</h3><p class=\"quiet\">")
                     .append(escape(Interference.DATABASE.text()))
                     .append("</p><div class=\"sheet\">")
-                    .append(RangeChart.draw(loaded.title(), measured(loaded), scale))
+                    .append(
+                            RangeChart.draw(
+                                    secondWriterLoad.title(), measured(secondWriterLoad), scale))
                     .append("</div>");
         }
         page.append("<dl class=\"sheet\">");
@@ -199,13 +209,13 @@ public final class HtmlReport {
         page.append("</dl>\n");
     }
 
-    private void histograms() {
+    private void appendHistograms() {
         long low = Long.MAX_VALUE;
         long high = 0;
         for (Cell cell : measured(base)) {
             low = Math.min(low, cell.percentile(0.1));
             high = Math.max(high, cell.percentile(99.9));
-            high = Math.max(high, beside(cell).map(b -> b.percentile(99)).orElse(0L));
+            high = Math.max(high, withSecondWriter(cell).map(b -> b.percentile(99)).orElse(0L));
         }
         Axis scale = Axis.logarithmic((double) Math.max(1, low), (double) high);
         page.append("<h2>How long single writes take</h2><p class=\"quiet\">")
@@ -217,20 +227,22 @@ public final class HtmlReport {
                 .append(HtmlPage.legend("outline", "with a second writer"))
                 .append("</div><div class=\"pair\">");
         for (Cell cell : measured(base)) {
-            Optional<Cell> beside =
-                    base.interference() == Interference.NONE ? beside(cell) : Optional.empty();
+            Optional<Cell> withSecondWriter =
+                    base.interference() == Interference.NONE
+                            ? withSecondWriter(cell)
+                            : Optional.empty();
             page.append("<div class=\"sheet\"><h3>")
                     .append(cell.path().label())
                     .append("</h3><span class=\"quiet\">")
                     .append(escape(cell.path().role()))
                     .append("</span>")
-                    .append(HistogramChart.draw(cell, beside, scale))
+                    .append(HistogramChart.draw(cell, withSecondWriter, scale))
                     .append("</div>");
         }
         page.append("</div>\n");
     }
 
-    private void overTime() {
+    private void appendTimeCharts() {
         page.append(
                         "<h2>Over time</h2><p class=\"quiet\">The lines show the median of each slice, the dots its")
                 .append(" slowest write.</p>")
@@ -239,6 +251,7 @@ public final class HtmlReport {
             if (load.sizeBytes() != base.sizeBytes() || load.depth() != base.depth()) {
                 continue;
             }
+            // Only Plinth's method and etcd's are drawn.
             List<Cell> cells =
                     measured(load).stream()
                             .filter(cell ->
@@ -250,7 +263,7 @@ public final class HtmlReport {
         page.append("</div>\n");
     }
 
-    private void matrix() {
+    private void appendAllFigures() {
         page.append("<h2>All figures</h2><p class=\"quiet\">A dash means too few writes for that")
                 .append(" percentile.</p><div class=\"sheet\">");
         for (DiskLoad load : result.loads()) {
@@ -261,13 +274,13 @@ public final class HtmlReport {
                     .append("</summary><div class=\"scroll\"><table><tr><th>path</th><th>p50</th>")
                     .append("<th>p99</th><th>p99.9</th><th>p99.99</th><th>max</th><th>writes</th>")
                     .append("<th>measured</th></tr>");
-            measured(load).forEach(this::row);
+            measured(load).forEach(this::appendRow);
             page.append("</table></div></details>");
         }
         page.append("</div>\n");
     }
 
-    private void row(Cell cell) {
+    private void appendRow(Cell cell) {
         page.append("<tr class=\"")
                 .append(PathStyle.of(cell.path()))
                 .append("\"><td>")
@@ -285,7 +298,7 @@ public final class HtmlReport {
                 .append("</td></tr>");
     }
 
-    private void storage() {
+    private void appendStorage() {
         page.append("<h2>The storage</h2><div class=\"sheet\"><dl>");
         StorageText.facts(result.storage())
                 .forEach((name, value) ->
@@ -322,7 +335,7 @@ public final class HtmlReport {
         return bytes > 0 ? bytes + " bytes" : bytes == 0 ? "O_DIRECT refused" : "unknown";
     }
 
-    private void howToRead() {
+    private void appendHowToRead() {
         page.append(
                 """
                 <h2>How to read this</h2>

@@ -6,7 +6,10 @@ import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 
-/** Gson's writer with the layout of our reports: indented, but with short arrays on one line. */
+/**
+ * Writes JSON with Gson, in the layout of the disk reports: indented, but with short arrays on one
+ * line.
+ */
 public final class IndentedJson {
     private static final FormattingStyle INDENTED = FormattingStyle.PRETTY;
     private static final FormattingStyle ONE_LINE =
@@ -31,7 +34,7 @@ public final class IndentedJson {
         return text.toString();
     }
 
-    /** Writes an array without line breaks, for pairs of numbers. */
+    /** Writes an array on a single line. */
     static void row(JsonWriter json, Part elements) throws IOException {
         json.beginArray();
         json.setFormattingStyle(ONE_LINE);
@@ -40,6 +43,7 @@ public final class IndentedJson {
         json.setFormattingStyle(INDENTED);
     }
 
+    /** Rounds to three decimal places. */
     public static double rounded(double value) {
         return Math.round(value * 1000) / 1000.0;
     }

@@ -13,7 +13,7 @@ final class PathStyle {
         return switch (path) {
             case DIRECT_DSYNC -> "plinth";
             case FALLOCATE -> "etcd";
-            case NATIVE_LOOP, NO_SYNC -> "floor";
+            case NATIVE_LOOP, NO_SYNC -> "floor"; // the lowest latencies possible here
             case DIRECT_FDATASYNC, BUFFERED_DSYNC, BUFFERED_FDATASYNC, APPEND -> "other";
         };
     }

@@ -10,8 +10,9 @@ import java.util.List;
  * row has a dot at the median, a bar up to the 99th percentile, and a thin line up to the 99.9th.
  */
 final class RangeChart {
-    private static final int ROW = 46;
-    private static final int AXIS = 26;
+    // Vertical positions and heights are in pixels. Horizontal ones are in percent of the width.
+    private static final int ROW_HEIGHT = 46;
+    private static final int AXIS_HEIGHT = 26;
 
     private RangeChart() {}
 
@@ -30,22 +31,23 @@ final class RangeChart {
     }
 
     static String draw(String title, List<Cell> cells, Axis scale) {
-        int bottom = cells.size() * ROW + 4;
-        Svg svg = new Svg(bottom + AXIS, title);
-        scale.drawAcross(svg, 0, bottom, Units::roundTime);
+        int bottom = cells.size() * ROW_HEIGHT + 4;
+        Svg svg = new Svg(bottom + AXIS_HEIGHT, title);
+        scale.drawAcross(svg, /* top= */ 0, bottom, Units::roundTime);
         int y = 0;
         for (Cell cell : cells) {
-            row(svg, scale, cell, y);
-            y += ROW;
+            drawRow(svg, scale, cell, y);
+            y += ROW_HEIGHT;
         }
         return svg.toString();
     }
 
-    private static void row(Svg svg, Axis scale, Cell cell, int y) {
+    private static void drawRow(Svg svg, Axis scale, Cell cell, int y) {
         String style = PathStyle.of(cell.path());
-        double p50 = scale.at((double) cell.percentile(50));
-        double p99 = scale.at((double) cell.percentile(99));
-        double bar = y + 30;
+        double p50X = scale.at((double) cell.percentile(50));
+        double p99X = scale.at((double) cell.percentile(99));
+        double barY = y + 30;
+        // Above the bar: the method's name at the left edge, and its figures at the right edge.
         svg.letters(0, y + 18, "start", "name", cell.path().label());
         svg.letters(
                 100,
@@ -53,9 +55,15 @@ final class RangeChart {
                 "end",
                 "figure",
                 Units.time(cell.percentile(50)) + " · " + Units.time(cell.percentile(99)));
-        svg.line(p99, bar, scale.at((double) cell.percentile(99.9)), bar, "stroke " + style);
-        svg.rectangle(p50, bar - 4, p99 - p50, 8, "soft fill " + style, "");
-        svg.line(p99, bar - 6, p99, bar + 6, "stroke " + style);
-        svg.dot(p50, bar, 5, "fill " + style);
+        svg.line(p99X, barY, scale.at((double) cell.percentile(99.9)), barY, "stroke " + style);
+        svg.rectangle(
+                p50X,
+                barY - 4,
+                p99X - p50X,
+                /* height= */ 8,
+                "soft fill " + style,
+                /* details= */ "");
+        svg.line(p99X, barY - 6, p99X, barY + 6, "stroke " + style);
+        svg.dot(p50X, barY, /* radius= */ 5, "fill " + style);
     }
 }

@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 
 /** Formats a {@link StorageReport} as text and as JSON. */
 public final class StorageText {
-    private static final int WIDTH = 88;
+    private static final int LINE_CHARS_MAX = 88;
 
     private StorageText() {}
 
@@ -51,7 +51,7 @@ public final class StorageText {
                         rows.put("ext4 features", String.join(" ", ext4.features()));
                     }
                 });
-        facts.device().ifPresent(device -> addDevice(rows, device, 0));
+        facts.device().ifPresent(device -> addDevice(rows, device, /* depth= */ 0));
         facts.device()
                 .ifPresent(device ->
                         rows.put(
@@ -79,6 +79,7 @@ public final class StorageText {
         return ext4.journal() ? "data=" + ext4.dataMode().orElse("unknown") : "none";
     }
 
+    /** Adds a row for the device, and indented rows for the devices that it is built on. */
     private static void addDevice(Map<String, String> rows, BlockDevice device, int depth) {
         StringBuilder row = new StringBuilder();
         row.append(
@@ -123,11 +124,12 @@ public final class StorageText {
         return text.toString();
     }
 
+    /** Breaks a text into indented lines. */
     private static String wrap(String sentence) {
         StringBuilder lines = new StringBuilder();
         StringBuilder line = new StringBuilder("       ");
         for (String word : List.of(sentence.split(" ", -1))) {
-            if (line.length() + 1 + word.length() > WIDTH) {
+            if (line.length() + 1 + word.length() > LINE_CHARS_MAX) {
                 lines.append(line).append(System.lineSeparator());
                 line.setLength(0);
                 line.append("       ");

@@ -29,35 +29,39 @@ final class TimeChart {
         if (times.getCount() == 0) {
             return "";
         }
-        String length = Units.number((times.getMax() - times.getMin()) / 1e9) + " s";
+        String duration = Units.number((times.getMax() - times.getMin()) / 1e9) + " s";
         List<Mark> marks =
                 List.of(
                         new Mark((double) times.getMin(), "0 s"),
-                        new Mark((double) times.getMax(), length));
+                        new Mark((double) times.getMax(), duration));
         return LineChart.logarithmic(
                 title, marks, cells.stream().map(TimeChart::line).toList(), Units::roundTime);
     }
 
-    /** Merges neighbouring points, with the mean of their medians and the largest maximum. */
+    /**
+     * Builds the curve of one method. If there are too many slices, it merges neighbouring ones
+     * into a point with the mean of their medians and the largest of their maximums.
+     */
     private static LineChart.Line line(Cell cell) {
         List<Cell.Point> points = cell.points();
-        int group = Math.ceilDiv(points.size(), POINTS_MAX);
+        int groupSize = Math.ceilDiv(points.size(), POINTS_MAX);
         List<Point> medians = new ArrayList<>();
         List<Point> slowest = new ArrayList<>();
-        for (int from = 0; from < points.size(); from += group) {
-            List<Cell.Point> some = points.subList(from, Math.min(points.size(), from + group));
-            double x = (double) some.getFirst().atNanos();
+        for (int from = 0; from < points.size(); from += groupSize) {
+            List<Cell.Point> group =
+                    points.subList(from, Math.min(points.size(), from + groupSize));
+            double x = (double) group.getFirst().atNanos();
             medians.add(
                     new Point(
                             x,
-                            some.stream()
+                            group.stream()
                                     .mapToLong(Cell.Point::medianNanos)
                                     .average()
                                     .orElseThrow()));
             slowest.add(
                     new Point(
                             x,
-                            some.stream().mapToDouble(Cell.Point::maxNanos).max().orElseThrow()));
+                            group.stream().mapToDouble(Cell.Point::maxNanos).max().orElseThrow()));
         }
         String name = cell.path().label() + (cell.path() == WritePath.FALLOCATE ? " (etcd)" : "");
         return new LineChart.Line(name, PathStyle.of(cell.path()), medians, slowest);

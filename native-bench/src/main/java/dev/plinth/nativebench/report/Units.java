@@ -22,7 +22,7 @@ final class Units {
         return significant(nanos / 1e9) + " s";
     }
 
-    /** A time of 1, 2 or 5 times a power of ten, without decimals. */
+    /** Formats a round time, such as the tick of an axis: "2 ms" instead of "2.00 ms". */
     static String roundTime(double nanos) {
         return time(Math.round(nanos)).replaceFirst("\\.0+ ", " ");
     }

@@ -20,9 +20,12 @@ import java.util.Optional;
  */
 public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<String> advice) {
     /** No device with a volatile cache can write and flush faster than this. */
-    private static final long HONEST_NANOS_MIN = 20_000;
+    private static final long PLAUSIBLE_FLUSH_NANOS_MIN = 20_000;
 
-    /** Durable write methods. The verdict uses the first one that was measured. */
+    /**
+     * The durable write methods, in the order of preference. The verdict uses the first one that
+     * was measured.
+     */
     private static final List<WritePath> PREFERRED =
             List.of(
                     WritePath.DIRECT_DSYNC,
@@ -44,40 +47,47 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                     Grade.UNUSABLE, judged, "no durable write method was measured", List.of());
         }
         Cell cell = judged.get();
-        Optional<Cell> beside = beside(result, cell, Interference.DATABASE);
-        Grade grade = grade(result, cell, beside);
+        Optional<Cell> withSecondWriter = withSecondWriter(result, cell, Interference.DATABASE);
+        Grade grade = grade(result, cell, withSecondWriter);
         return new Verdict(
-                grade, judged, reason(grade, cell, beside), new Hints(result, base, cell).list());
+                grade,
+                judged,
+                reason(grade, cell, withSecondWriter),
+                new Hints(result, base, cell).collect());
     }
 
-    /** The same write method with a second writer, if that was measured. */
-    private static Optional<Cell> beside(BenchResult result, Cell cell, Interference kind) {
+    /**
+     * The figures of the same method and load while a second writer disturbed the disk, if that was
+     * measured.
+     */
+    private static Optional<Cell> withSecondWriter(
+            BenchResult result, Cell cell, Interference kind) {
         DiskLoad load = cell.load();
         return result.cell(cell.path(), new DiskLoad(load.sizeBytes(), load.depth(), kind));
     }
 
-    private static Grade grade(BenchResult result, Cell cell, Optional<Cell> beside) {
+    private static Grade grade(BenchResult result, Cell cell, Optional<Cell> withSecondWriter) {
         // The storage check found an error. With --strict-storage, a member does not start.
         if (result.storage().isRefusedWhenStrict()) {
             return Grade.UNSAFE;
         }
         boolean volatileCache =
                 result.storage().facts().writeCache() == BlockDevice.WriteCache.VOLATILE;
-        if (volatileCache && cell.percentile(50) < HONEST_NANOS_MIN) {
+        if (volatileCache && cell.percentile(50) < PLAUSIBLE_FLUSH_NANOS_MIN) {
             return Grade.SUSPICIOUS;
         }
         long p99 = cell.percentile(99);
         // If there was no second writer, use the figure without one.
-        long p99Beside = beside.map(b -> b.percentile(99)).orElse(p99);
+        long p99WithSecondWriter = withSecondWriter.map(b -> b.percentile(99)).orElse(p99);
         for (Grade grade : Grade.values()) {
-            if (grade.meets(cell.percentile(50), p99, p99Beside)) {
+            if (grade.meets(cell.percentile(50), p99, p99WithSecondWriter)) {
                 return grade;
             }
         }
         return Grade.UNUSABLE;
     }
 
-    private static String reason(Grade grade, Cell cell, Optional<Cell> beside) {
+    private static String reason(Grade grade, Cell cell, Optional<Cell> withSecondWriter) {
         String figures =
                 "A %s commit takes %s (median) and %s (99th percentile) with %s"
                         .formatted(
@@ -85,12 +95,13 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                                 Units.time(cell.percentile(50)),
                                 Units.time(cell.percentile(99)),
                                 cell.path().label());
-        String with =
-                beside.map(b ->
+        String secondWriterFigure =
+                withSecondWriter
+                        .map(b ->
                                 ", %s (99th) with a second writer"
                                         .formatted(Units.time(b.percentile(99))))
                         .orElse("");
-        return figures + with + ". " + grade.use();
+        return figures + secondWriterFigure + ". " + grade.use();
     }
 
     /** Derives advice from the figures. */
@@ -108,18 +119,18 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
             this.judged = judged;
         }
 
-        List<String> list() {
-            machine();
-            zeroing();
-            floor();
-            etcd();
-            neighbours();
-            tail();
-            refused();
+        List<String> collect() {
+            adviseOnUnreliableRun();
+            adviseOnZeroFill();
+            adviseOnLowerBounds();
+            adviseOnEtcdMethod();
+            adviseOnSecondWriters();
+            adviseOnTailLatency();
+            adviseOnUnavailableMethods();
             return hints;
         }
 
-        private void machine() {
+        private void adviseOnUnreliableRun() {
             if (result.processorsBusyShare() > 0.5) {
                 hints.add(
                         String.format(
@@ -145,7 +156,8 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                     .map(cell -> (double) cell.percentile(50) / judged.percentile(50));
         }
 
-        private void zeroing() {
+        /** Compares the judged method with writes to a file that is allocated but not zeroed. */
+        private void adviseOnZeroFill() {
             ratio(WritePath.FALLOCATE)
                     .ifPresent(ratio -> {
                         if (ratio > 1.2) {
@@ -165,7 +177,8 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                     });
         }
 
-        private void floor() {
+        /** Compares the judged method with writes without a sync, and with writes without Java. */
+        private void adviseOnLowerBounds() {
             result.cell(WritePath.NO_SYNC, base)
                     .ifPresent(cell -> {
                         double share = (double) cell.percentile(50) / judged.percentile(50);
@@ -191,7 +204,7 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                                             ratio)));
         }
 
-        private void etcd() {
+        private void adviseOnEtcdMethod() {
             result.cell(WritePath.FALLOCATE, base)
                     .ifPresent(cell ->
                             hints.add(
@@ -201,13 +214,13 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
                                             .formatted(Units.time(cell.percentile(99)))));
         }
 
-        private void neighbours() {
+        private void adviseOnSecondWriters() {
             for (Interference kind : Interference.values()) {
-                Optional<Cell> beside =
+                Optional<Cell> withSecondWriter =
                         kind == Interference.NONE
                                 ? Optional.empty()
-                                : Verdict.beside(result, judged, kind);
-                beside.ifPresent(cell -> {
+                                : Verdict.withSecondWriter(result, judged, kind);
+                withSecondWriter.ifPresent(cell -> {
                     double times = (double) cell.percentile(99) / judged.percentile(99);
                     if (times > 3) {
                         hints.add(
@@ -223,7 +236,7 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
             }
         }
 
-        private void tail() {
+        private void adviseOnTailLatency() {
             if (judged.supports(99.9) && judged.percentile(99.9) > 100 * judged.percentile(50)) {
                 hints.add(
                         "The slowest of a thousand commits takes more than 100 times the median:"
@@ -232,7 +245,7 @@ public record Verdict(Grade grade, Optional<Cell> judged, String reason, List<St
             }
         }
 
-        private void refused() {
+        private void adviseOnUnavailableMethods() {
             result.unavailable()
                     .forEach((path, why) ->
                             hints.add(path.label() + " is not possible here: " + why));

@@ -8,8 +8,8 @@ package dev.plinth.pagestore.check;
  *     are in hexadecimal
  */
 public record CheckOptions(long startPage, boolean printableKeys) {
-    /** Checks the whole file and prints keys in hexadecimal. */
+    /** Returns options that check the whole file and print keys in hexadecimal. */
     public static CheckOptions wholeFile() {
-        return new CheckOptions(0, false);
+        return new CheckOptions(/* startPage= */ 0, /* printableKeys= */ false);
     }
 }

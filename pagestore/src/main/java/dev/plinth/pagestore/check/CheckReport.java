@@ -29,6 +29,7 @@ final class CheckReport {
         path.removeLast();
     }
 
+    /** Whether the page is on the current path. */
     boolean isWithin(long page) {
         return path.contains(page);
     }
@@ -41,7 +42,7 @@ final class CheckReport {
         findings.accept(new Finding(kind, page, text));
     }
 
-    /** The path in bbolt's format. */
+    /** The current path in bbolt's format, such as {@code [3 7 12]}. */
     String stack() {
         StringBuilder text = new StringBuilder("[");
         for (long page : path) {
@@ -50,6 +51,7 @@ final class CheckReport {
         return text.append(']').toString();
     }
 
+    /** Formats a key for a finding. Null becomes the empty text. */
     String key(byte @Nullable [] key) {
         if (key == null) {
             return "";

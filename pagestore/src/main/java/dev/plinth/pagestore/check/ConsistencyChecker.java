@@ -23,8 +23,8 @@ import java.util.function.Consumer;
  *
  * <p>A run is a page with its overflow pages. The check stores a few bits per page of the file. It
  * never descends twice into the same branch or bucket, so it takes time proportional to the file's
- * size, even if a damaged file contains cycles or many references to the same page. Single use, one
- * thread.
+ * size, even if a damaged file contains cycles or many references to the same page. Use an object
+ * for one check, from one thread. The texts of findings are bbolt's where bbolt has them.
  */
 public final class ConsistencyChecker {
     private final Pages pages;
@@ -36,9 +36,9 @@ public final class ConsistencyChecker {
     private final PageBits reached;
 
     /** First pages of the runs that were reached. */
-    private final PageBits runs;
+    private final PageBits runStarts;
 
-    /** Pages in more than one run, and not the first page of the later one. */
+    /** Overflow pages that have been reported as belonging to more than one run. */
     private final PageBits shared;
 
     private final PageBits unreadable;
@@ -69,7 +69,7 @@ public final class ConsistencyChecker {
         this.options = options;
         this.freed = new PageBits(pages.readableEnd());
         this.reached = new PageBits(pages.readableEnd());
-        this.runs = new PageBits(pages.readableEnd());
+        this.runStarts = new PageBits(pages.readableEnd());
         this.shared = new PageBits(pages.readableEnd());
         this.unreadable = new PageBits(pages.readableEnd());
         this.collected = new PageBits(pages.readableEnd());
@@ -82,7 +82,7 @@ public final class ConsistencyChecker {
         checkFreePages();
         markFixedPages();
         if (options.startPage() == 0) {
-            bucket(meta.root(), 0);
+            checkBucket(meta.root(), /* depth= */ 0);
             if (!hasUnreadable) {
                 checkUnreached();
             }
@@ -98,7 +98,7 @@ public final class ConsistencyChecker {
                             2,
                             meta.highWaterMark()));
         } else {
-            bucket(options.startPage(), 0);
+            checkBucket(options.startPage(), /* depth= */ 0);
         }
     }
 
@@ -115,7 +115,8 @@ public final class ConsistencyChecker {
                                 Long.toUnsignedString(page),
                                 meta.highWaterMark()));
             } else if (!freed.add(page) && i > 0 && freePages[i - 1] == page) {
-                // The comparison excludes pages after the end of the file, for which add fails too.
+                // add also returns false for a page after the end of the file. Comparing with the
+                // previous id tells a real duplicate from that.
                 report.add(
                         Kind.FREED_TWICE,
                         page,
@@ -124,10 +125,11 @@ public final class ConsistencyChecker {
         }
     }
 
+    /** Marks the pages outside the trees as reached: the meta pages 0 and 1, and the free list. */
     private void markFixedPages() {
         for (long page = 0; page < 2; page++) {
             reached.add(page);
-            readable(page); // reports a damaged header
+            checkReadable(page); // reports a damaged header
         }
         if (meta.isFreelistPersisted()) {
             try {
@@ -136,7 +138,7 @@ public final class ConsistencyChecker {
                     reached.add(meta.freelist() + i);
                 }
             } catch (Corrupted e) {
-                unreadable(e);
+                reportUnreadable(e);
             }
         }
     }
@@ -165,25 +167,28 @@ public final class ConsistencyChecker {
 
     // ---------------------------------------------------------------- buckets
 
-    private void bucket(long root, int depth) {
+    private void checkBucket(long root, int depth) {
         if (depth > Pages.PATH_MAX) {
-            unreadable(pages.corrupted(root, "buckets nested too deep"));
+            reportUnreadable(pages.corrupted(root, "buckets nested too deep"));
             return;
         }
-        reach(root);
+        markTree(root);
         if (collected.contains(root)) {
-            return; // checked before; reach has reported the second reference
+            return; // checked before; markTree has reported the second reference
         }
-        keyOrder.check(root, null, null);
+        keyOrder.check(root, /* minClosed= */ null, /* maxOpen= */ null);
         List<Long> roots = new ArrayList<>();
-        collectBuckets(root, roots, 0);
+        collectBuckets(root, roots, /* depth= */ 0);
         for (long child : roots) {
-            bucket(child, depth + 1);
+            checkBucket(child, depth + 1);
         }
     }
 
+    /**
+     * Adds the root pages of the buckets that are nested directly in a subtree to {@code roots}.
+     */
     private void collectBuckets(long page, List<Long> roots, int depth) {
-        if (unreadable.contains(page) || depth > Pages.DEPTH_MAX || !readable(page)) {
+        if (unreadable.contains(page) || depth > Pages.DEPTH_MAX || !checkReadable(page)) {
             return;
         }
         if (!collected.add(page)) {
@@ -214,6 +219,9 @@ public final class ConsistencyChecker {
         }
     }
 
+    /**
+     * Adds a bucket's root page to {@code roots}, or validates the bucket if it is stored inline.
+     */
     private void collectBucket(long page, long element, List<Long> roots) {
         int valueSize = LeafPage.valueSize(map, element);
         long value = LeafPage.valueOffset(map, element);
@@ -229,7 +237,7 @@ public final class ConsistencyChecker {
                         page, value + BucketHeader.SIZE, (long) valueSize - BucketHeader.SIZE);
             }
         } catch (Corrupted e) {
-            unreadable(e);
+            reportUnreadable(e);
         }
     }
 
@@ -239,12 +247,12 @@ public final class ConsistencyChecker {
      * Marks a page and the tree below it as reached, and reports pages that are free, of the wrong
      * type, or reached before.
      */
-    private void reach(long page) {
-        if (!readable(page)) {
+    private void markTree(long page) {
+        if (!checkReadable(page)) {
             return;
         }
         if (report.depth() > Pages.DEPTH_MAX) {
-            unreadable(
+            reportUnreadable(
                     pages.corrupted(
                             page,
                             String.format(
@@ -277,7 +285,7 @@ public final class ConsistencyChecker {
         if (flags == PageHeader.BRANCH && isNew) {
             int count = PageHeader.count(map, offset);
             for (int i = 0; i < count; i++) {
-                reach(BranchPage.child(map, BranchPage.element(offset, i)));
+                markTree(BranchPage.child(map, BranchPage.element(offset, i)));
             }
         }
         report.leave();
@@ -288,8 +296,8 @@ public final class ConsistencyChecker {
      * others is new: nothing is known about the pages below it.
      */
     private boolean markRun(long first, long length) {
-        if (!runs.add(first)) {
-            referencedTwice(first);
+        if (!runStarts.add(first)) {
+            reportReferencedTwice(first);
             return false;
         }
         for (long page = first; page < first + length; page++) {
@@ -297,7 +305,7 @@ public final class ConsistencyChecker {
                 if (page > first && !shared.add(page)) {
                     continue; // reported before; many long runs can overlap
                 }
-                referencedTwice(page);
+                reportReferencedTwice(page);
             }
             if (page > first && freed.contains(page)) {
                 report.add(
@@ -309,7 +317,7 @@ public final class ConsistencyChecker {
         return true;
     }
 
-    private void referencedTwice(long page) {
+    private void reportReferencedTwice(long page) {
         report.add(
                 Kind.REFERENCED_TWICE,
                 page,
@@ -321,7 +329,7 @@ public final class ConsistencyChecker {
     }
 
     /** Whether the page is readable. If not, reports it once. */
-    private boolean readable(long page) {
+    private boolean checkReadable(long page) {
         if (unreadable.contains(page)) {
             return false;
         }
@@ -342,15 +350,16 @@ public final class ConsistencyChecker {
             }
             return true;
         } catch (Corrupted e) {
-            unreadable(e);
+            reportUnreadable(e);
             return false;
         }
     }
 
-    private void unreadable(Corrupted e) {
+    private void reportUnreadable(Corrupted e) {
         hasUnreadable = true;
         // Pages outside the file have no bit, so each reference to one is reported.
         if (unreadable.add(e.page()) || e.page() >= pages.readableEnd() || e.page() < 0) {
+            // The prefix is bbolt's, which panics at such a page.
             report.add(Kind.UNREADABLE, e.page(), "panic: " + e.reason());
         }
     }

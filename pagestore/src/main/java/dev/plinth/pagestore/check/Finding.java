@@ -16,7 +16,7 @@ public record Finding(Kind kind, long page, String text) {
         FREE_OUT_OF_RANGE,
         /** Nothing points to the page, but it is not free. */
         UNREACHABLE,
-        /** Something points to a page outside the state. */
+        /** Something points to a page outside the database. */
         OUT_OF_BOUNDS,
         /** Two places point to the page. */
         REFERENCED_TWICE,

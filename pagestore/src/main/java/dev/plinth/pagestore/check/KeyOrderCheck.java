@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the key order in buckets. Within a page, keys must ascend. They must not be below the key
- * under which the parent lists the page, and must be below the parent's next key. Skips branches
- * that were checked before.
+ * under which the parent lists the page, and must be below the parent's next key. It skips branches
+ * that were checked before. The texts of its findings are bbolt's, including their odd grammar.
  */
 final class KeyOrderCheck {
     private final Pages pages;
@@ -51,8 +51,8 @@ final class KeyOrderCheck {
             int flags = PageHeader.flags(map, offset);
             return switch (flags) {
                 case PageHeader.BRANCH ->
-                        seenBranches.add(page) ? branch(offset, minClosed, maxOpen) : null;
-                case PageHeader.LEAF -> leaf(page, offset, minClosed, maxOpen);
+                        seenBranches.add(page) ? checkBranch(offset, minClosed, maxOpen) : null;
+                case PageHeader.LEAF -> checkLeaf(page, offset, minClosed, maxOpen);
                 default -> {
                     report.add(
                             Finding.Kind.WRONG_TYPE,
@@ -70,31 +70,32 @@ final class KeyOrderCheck {
         }
     }
 
-    private byte @Nullable [] branch(
+    private byte @Nullable [] checkBranch(
             long offset, byte @Nullable [] minClosed, byte @Nullable [] maxOpen) {
         byte[] runningMin = minClosed;
         byte[] largest = null;
         int count = PageHeader.count(map, offset);
         for (int i = 0; i < count; i++) {
             long element = BranchPage.element(offset, i);
-            byte[] key = key(element);
+            byte[] key = branchKey(element);
             long child = BranchPage.child(map, element);
-            compare(child, "branch", i, key, runningMin, maxOpen);
-            byte[] max = i < count - 1 ? key(BranchPage.element(offset, i + 1)) : maxOpen;
+            // As in bbolt, a finding about a branch's key names the child's page.
+            checkKey(child, "branch", i, key, runningMin, maxOpen);
+            byte[] max = i < count - 1 ? branchKey(BranchPage.element(offset, i + 1)) : maxOpen;
             largest = check(child, key, max);
             runningMin = largest;
         }
         return largest;
     }
 
-    private byte[] key(long branchElement) {
+    private byte[] branchKey(long branchElement) {
         return Bytes.copy(
                 map,
                 BranchPage.keyOffset(map, branchElement),
                 BranchPage.keySize(map, branchElement));
     }
 
-    private byte @Nullable [] leaf(
+    private byte @Nullable [] checkLeaf(
             long page, long offset, byte @Nullable [] minClosed, byte @Nullable [] maxOpen) {
         byte[] previous = minClosed;
         byte[] last = null;
@@ -104,21 +105,26 @@ final class KeyOrderCheck {
             last =
                     Bytes.copy(
                             map, LeafPage.keyOffset(map, element), LeafPage.keySize(map, element));
-            compare(page, "leaf", i, last, previous, maxOpen);
+            checkKey(page, "leaf", i, last, previous, maxOpen);
             previous = last;
         }
         return last;
     }
 
-    private void compare(
+    /**
+     * Reports a key that is out of order.
+     *
+     * @param previous the key before it, or for index 0 the parent's lower bound; null if none
+     */
+    private void checkKey(
             long page,
             String type,
             int index,
             byte[] key,
             byte @Nullable [] previous,
             byte @Nullable [] maxOpen) {
-        int step = previous == null ? -1 : Arrays.compareUnsigned(previous, key);
-        if (index == 0 && step > 0) {
+        int order = previous == null ? -1 : Arrays.compareUnsigned(previous, key);
+        if (index == 0 && order > 0) {
             add(
                     page,
                     String.format(
@@ -131,7 +137,7 @@ final class KeyOrderCheck {
                             page,
                             report.key(previous),
                             report.stack()));
-        } else if (index > 0 && step >= 0) {
+        } else if (index > 0 && order >= 0) {
             add(
                     page,
                     String.format(
@@ -142,12 +148,12 @@ final class KeyOrderCheck {
                             report.key(key),
                             type,
                             page,
-                            step > 0 ? "<" : "=",
+                            order > 0 ? "<" : "=",
                             report.key(previous),
                             report.stack()));
         }
         if (maxOpen != null && Arrays.compareUnsigned(key, maxOpen) >= 0) {
-            // Prints the previous key last, like bbolt.
+            // The text speaks of the ancestor's key, but prints the previous key, as bbolt does.
             add(
                     page,
                     String.format(

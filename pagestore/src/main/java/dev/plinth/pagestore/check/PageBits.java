@@ -5,7 +5,9 @@ package dev.plinth.pagestore.check;
  * damaged page may contain.
  */
 final class PageBits {
+    /** The number of pages in the file. */
     private final long pages;
+
     private final long[] words;
 
     PageBits(long pages) {

@@ -8,12 +8,15 @@ import org.jspecify.annotations.Nullable;
  * A rejected or failed operation. {@link #reason} is bbolt's text where bbolt has one. If the cause
  * is in the file, the message also names the file and the page.
  *
- * <p>{@link Corrupted} and the errors on opening mean that the file has invalid content. {@link
- * Failed} means that a write or sync failed; the database then accepts no more writes, because
- * nobody knows what is on the disk. Open it again to find out. All other exceptions mean that the
- * call is not possible in the current state, and that nothing has changed.
+ * <p>{@link Corrupted}, {@link Invalid}, {@link VersionMismatch} and {@link ChecksumMismatch} mean
+ * that the file has invalid content. {@link Failed} means that a write or sync failed; the database
+ * then accepts no more writes, because nobody knows what is on the disk. Open it again to find out.
+ * All other exceptions mean that the call is not possible in the current state, and that nothing
+ * has changed.
  *
- * <p>These types extend their deprecated names, so that catch clauses for those still work.
+ * <p>Each type here extends the deprecated type of the same name in {@code dev.plinth.pagestore},
+ * so that old catch clauses still work. The deprecated nested types extend this class in turn,
+ * which is why it permits them.
  */
 @SuppressWarnings({"deprecation", "missing-explicit-ctor"})
 public abstract sealed class DatabaseException extends dev.plinth.pagestore.DatabaseException
@@ -44,7 +47,7 @@ public abstract sealed class DatabaseException extends dev.plinth.pagestore.Data
     }
 
     protected DatabaseException(String reason) {
-        super(reason, reason, null);
+        super(reason, reason, /* cause= */ null);
     }
 
     /** A page does not contain what it should. */
@@ -59,7 +62,7 @@ public abstract sealed class DatabaseException extends dev.plinth.pagestore.Data
         }
     }
 
-    /** The file is not a page file, or it is too short. */
+    /** The file is not in bbolt's format, or it is too short. */
     public static final class Invalid extends dev.plinth.pagestore.DatabaseException.Invalid {
         public Invalid(Path file, String reason) {
             super(file, reason);
@@ -165,7 +168,7 @@ public abstract sealed class DatabaseException extends dev.plinth.pagestore.Data
     public static final class IncompatibleValue
             extends dev.plinth.pagestore.DatabaseException.IncompatibleValue {}
 
-    /** A bucket cannot be moved to where it already is. */
+    /** A bucket cannot be moved to where it already is, or into itself. */
     public static final class SameBuckets
             extends dev.plinth.pagestore.DatabaseException.SameBuckets {}
 

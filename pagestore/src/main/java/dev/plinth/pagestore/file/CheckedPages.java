@@ -18,11 +18,16 @@ import java.lang.invoke.VarHandle;
 public final class CheckedPages {
     private static final VarHandle WORD = MethodHandles.arrayElementVarHandle(long[].class);
 
+    /**
+     * Page n has bit {@code n % 64} of word {@code n / 64}. Java's shifts of a long use only that
+     * remainder.
+     */
     private volatile long[] words = new long[16];
+
     private volatile boolean isUsed;
     private volatile Runnable onUse = () -> {};
 
-    /** Sets a callback that runs, on any thread, for the first page after a {@link #clear}. */
+    /** Sets a callback that runs, on any thread, when a page is added to the empty set. */
     public void onUse(Runnable callback) {
         onUse = callback;
     }
@@ -67,7 +72,9 @@ public final class CheckedPages {
 
     /** Makes every page need a new check. */
     public void clear() {
-        isUsed = false; // first, so that a page that is added meanwhile is cleared or reported
+        isUsed =
+                false; // before the bits, so that a concurrent add is either cleared or runs the
+                       // callback
         long[] current = words;
         for (int i = 0; i < current.length; i++) {
             WORD.setOpaque(current, i, 0L);

@@ -31,10 +31,14 @@ public final class CommitBuffer {
     /** For sorting, a page id and the number of its run are packed into one long. */
     private static final int RUN_BITS = 24;
 
-    /** How much to write before telling the device to start on it. */
-    private static final long PIECE_BYTES = 1 << 20;
+    /**
+     * How much to write before telling the device to start on it. {@link #gather} also stops here.
+     */
+    private static final long EARLY_WRITEBACK_BYTES = 1 << 20;
 
-    /** No write call crosses a multiple of this offset, see {@link #writeInParts}. */
+    /**
+     * No write call crosses a file offset that is a multiple of this; see {@link #writeInParts}.
+     */
     private static final long PART_BYTES = UnsyncedRuns.BEHIND_PIECE_BYTES;
 
     private static final int ALIGNMENT = 4096;
@@ -43,21 +47,26 @@ public final class CommitBuffer {
     private static final int IN_FILE = -1;
 
     private final int pageSize;
+
+    /** The mapping that {@link #buildIn} has given; empty if runs are built in chunks. */
     private MemorySegment mapped = MemorySegment.NULL;
+
     private final List<Chunk> chunks = new ArrayList<>();
     private final RetainedBytes retained = new RetainedBytes();
-    private int chunk = -1;
+    private int currentChunk = -1;
 
     /** How many bytes of the current chunk are in use. */
-    private long used;
+    private long usedBytes;
 
-    private long allocated;
+    private long allocatedBytes;
 
-    private long[] pages = new long[64];
+    // For each run: its first page, its byte offset in its chunk, its length in pages, and its
+    // chunk.
+    private long[] firstPages = new long[64];
     private long[] offsets = new long[64];
     private int[] lengths = new int[64];
     private int[] chunkOf = new int[64];
-    private int runs;
+    private int runCount;
 
     /** How many of the runs contain pages of the tree; -1 means all of them. */
     private int treeRuns = -1;
@@ -82,36 +91,39 @@ public final class CommitBuffer {
     public void add(long page, long runLength) {
         long bytes = runLength * pageSize;
         boolean isInFile = page * pageSize + bytes <= mapped.byteSize();
-        if (!isInFile && (chunk < 0 || used + bytes > chunks.get(chunk).segment.byteSize())) {
+        if (!isInFile
+                && (currentChunk < 0
+                        || usedBytes + bytes > chunks.get(currentChunk).segment.byteSize())) {
             nextChunk(bytes);
         }
-        if (runs == pages.length) {
-            pages = Arrays.copyOf(pages, runs * 2);
-            offsets = Arrays.copyOf(offsets, runs * 2);
-            lengths = Arrays.copyOf(lengths, runs * 2);
-            chunkOf = Arrays.copyOf(chunkOf, runs * 2);
+        if (runCount == firstPages.length) {
+            firstPages = Arrays.copyOf(firstPages, runCount * 2);
+            offsets = Arrays.copyOf(offsets, runCount * 2);
+            lengths = Arrays.copyOf(lengths, runCount * 2);
+            chunkOf = Arrays.copyOf(chunkOf, runCount * 2);
         }
-        pages[runs] = page;
-        offsets[runs] = isInFile ? 0 : used;
-        lengths[runs] = Math.toIntExact(runLength);
-        chunkOf[runs] = isInFile ? IN_FILE : chunk;
-        runs++;
-        used += isInFile ? 0 : bytes;
+        firstPages[runCount] = page;
+        offsets[runCount] = isInFile ? 0 : usedBytes;
+        lengths[runCount] = Math.toIntExact(runLength);
+        chunkOf[runCount] = isInFile ? IN_FILE : currentChunk;
+        runCount++;
+        usedBytes += isInFile ? 0 : bytes;
     }
 
     private void nextChunk(long bytes) {
-        chunk++;
-        used = 0;
+        currentChunk++;
+        usedBytes = 0;
         // Chunks from earlier transactions may be too small.
-        while (chunk < chunks.size() && chunks.get(chunk).segment.byteSize() < bytes) {
-            release(chunks.remove(chunk));
+        while (currentChunk < chunks.size()
+                && chunks.get(currentChunk).segment.byteSize() < bytes) {
+            release(chunks.remove(currentChunk));
         }
-        if (chunk == chunks.size()) {
+        if (currentChunk == chunks.size()) {
             Arena arena = Arena.ofShared();
-            long size = Math.clamp(allocated, CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
+            long size = Math.clamp(allocatedBytes, CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
             MemorySegment segment = arena.allocate(Math.max(size, bytes), ALIGNMENT);
             chunks.add(new Chunk(arena, segment));
-            allocated += segment.byteSize();
+            allocatedBytes += segment.byteSize();
         }
     }
 
@@ -129,49 +141,49 @@ public final class CommitBuffer {
         return Arrays.copyOf(freed, freedLength);
     }
 
-    /** Computes the checksums of all pages. */
+    /** Stores the checksums of all pages in {@code sums}. No run may be built in the mapping. */
     void update(PageSums sums) {
         CRC32C crc = new CRC32C();
-        for (int run = 0; run < runs; run++) {
+        for (int run = 0; run < runCount; run++) {
             MemorySegment bytes = chunks.get(chunkOf[run]).segment;
-            sums.update(pages[run], lengths[run], bytes, offsets[run], crc);
+            sums.update(firstPages[run], lengths[run], bytes, offsets[run], crc);
         }
     }
 
     /** The memory of the last run added. */
     public MemorySegment segment() {
-        int run = runs - 1;
+        int run = runCount - 1;
         // Return only the run's part of the mapping, so that no mistake can reach a committed page.
         return chunkOf[run] == IN_FILE
-                ? mapped.asSlice(pages[run] * pageSize, bytes(run))
-                : chunks.get(chunk).segment;
+                ? mapped.asSlice(firstPages[run] * pageSize, bytes(run))
+                : chunks.get(currentChunk).segment;
     }
 
     /** Where the last run added starts in {@link #segment}. */
     public long offset() {
-        return offsets[runs - 1];
+        return offsets[runCount - 1];
     }
 
     public int runCount() {
-        return runs;
+        return runCount;
     }
 
     /**
      * Marks the end of the tree's pages. Runs added from now on belong to the list of free pages.
      */
     public void treeEnds() {
-        treeRuns = runs;
+        treeRuns = runCount;
         mapped = MemorySegment.NULL;
     }
 
     /** Number of runs with pages of the tree. These come first. */
     public int treeRunCount() {
-        return treeRuns < 0 ? runs : treeRuns;
+        return treeRuns < 0 ? runCount : treeRuns;
     }
 
     /** First page of a run; runs are numbered in the order of adding. */
     public long page(int run) {
-        return pages[run];
+        return firstPages[run];
     }
 
     public int runLength(int run) {
@@ -187,11 +199,11 @@ public final class CommitBuffer {
      */
     public int writeTo(DiskFile file, boolean startEarly) throws IOException {
         long[] order = bufferedRunsByPage();
-        checkApart(order);
+        requireNoOverlap(order);
         int calls = 0;
         int from = 0;
-        long started = 0;
-        long waiting = 0;
+        long writebackEnd = 0;
+        long bytesSinceWriteback = 0;
         List<MemorySegment> pieces = new ArrayList<>();
         while (from < order.length) {
             int to = gather(order, from, pieces);
@@ -201,34 +213,38 @@ public final class CommitBuffer {
                     position % PART_BYTES + length <= PART_BYTES
                             ? write(file, pieces, position)
                             : writeInParts(file, pieces, position);
-            waiting += length;
+            bytesSinceWriteback += length;
             pieces.clear();
             from = to;
-            if (startEarly && waiting >= PIECE_BYTES && from < order.length) {
+            if (startEarly && bytesSinceWriteback >= EARLY_WRITEBACK_BYTES && from < order.length) {
                 long next = position(order, from);
-                file.startWriteback(started, next - started);
-                started = next;
-                waiting = 0;
+                file.startWriteback(writebackEnd, next - writebackEnd);
+                writebackEnd = next;
+                bytesSinceWriteback = 0;
             }
         }
         return calls;
     }
 
+    /**
+     * The runs in chunks, sorted by page. Each element has the run's first page in its high bits,
+     * and the run's number in its low bits.
+     */
     private long[] bufferedRunsByPage() {
-        long[] order = new long[runs];
+        long[] order = new long[runCount];
         int count = 0;
-        for (int i = 0; i < runs; i++) {
+        for (int i = 0; i < runCount; i++) {
             Check.that(
-                    pages[i] <= Long.MAX_VALUE >>> RUN_BITS && i < 1 << RUN_BITS,
+                    firstPages[i] <= Long.MAX_VALUE >>> RUN_BITS && i < 1 << RUN_BITS,
                     "page %d in run %d cannot be sorted",
-                    pages[i],
+                    firstPages[i],
                     i);
             if (chunkOf[i] != IN_FILE) {
-                order[count++] = pages[i] << RUN_BITS | i;
+                order[count++] = firstPages[i] << RUN_BITS | i;
             }
         }
         Arrays.sort(order, 0, count);
-        return count == runs ? order : Arrays.copyOf(order, count);
+        return count == runCount ? order : Arrays.copyOf(order, count);
     }
 
     /**
@@ -276,29 +292,32 @@ public final class CommitBuffer {
      * Throws if runs overlap each other or a meta page. This runs before the first write, so that
      * the file keeps its last state.
      */
-    private void checkApart(long[] order) {
+    private void requireNoOverlap(long[] order) {
         // Pages 0 and 1 are the meta pages.
         long end = 2;
         for (int i = 0; i < order.length; i++) {
             int run = run(order, i);
-            Check.that(pages[run] >= end, "a commit would overwrite page %d", pages[run]);
-            end = pages[run] + lengths[run];
+            Check.that(firstPages[run] >= end, "a commit would overwrite page %d", firstPages[run]);
+            end = firstPages[run] + lengths[run];
         }
     }
 
     /**
-     * Collects runs that are adjacent in the file. Those also adjacent in memory become one piece.
-     * Returns the position in {@code order} after the last one.
+     * Adds the memory of runs that are adjacent in the file to {@code pieces}, beginning at {@code
+     * order[from]}. Runs that are also adjacent in memory become one piece. Returns the index in
+     * {@code order} after the last run.
      */
     private int gather(long[] order, int from, List<MemorySegment> pieces) {
         int first = run(order, from);
         long start = offsets[first];
         long end = start + bytes(first);
         int inChunk = chunkOf[first];
-        long nextPage = pages[first] + lengths[first];
+        long nextPage = firstPages[first] + lengths[first];
         int to = from + 1;
         long bytes = bytes(first);
-        while (to < order.length && pages[run(order, to)] == nextPage && bytes < PIECE_BYTES) {
+        while (to < order.length
+                && firstPages[run(order, to)] == nextPage
+                && bytes < EARLY_WRITEBACK_BYTES) {
             int run = run(order, to);
             if (chunkOf[run] != inChunk || offsets[run] != end) {
                 pieces.add(chunks.get(inChunk).segment.asSlice(start, end - start));
@@ -327,32 +346,32 @@ public final class CommitBuffer {
         return (long) lengths[run] * pageSize;
     }
 
-    /** Forgets all runs and frees memory above a limit. */
+    /** Forgets all runs, and frees the memory beyond what recent commits have needed. */
     public void reset() {
         long needed = 0;
-        for (int i = 0; i <= chunk && i < chunks.size(); i++) {
+        for (int i = 0; i <= currentChunk && i < chunks.size(); i++) {
             needed += chunks.get(i).segment.byteSize();
         }
         long limit = retained.after(needed);
-        while (allocated > limit) {
+        while (allocatedBytes > limit) {
             release(chunks.removeLast());
         }
         mapped = MemorySegment.NULL;
-        chunk = -1;
-        used = 0;
-        runs = 0;
+        currentChunk = -1;
+        usedBytes = 0;
+        runCount = 0;
         freedLength = 0;
         treeRuns = -1;
     }
 
     private void release(Chunk released) {
-        allocated -= released.segment.byteSize();
+        allocatedBytes -= released.segment.byteSize();
         released.arena.close();
     }
 
-    /** Frees all but a small chunk. Only between transactions. */
+    /** Frees all but a small chunk. Call this only between transactions. */
     public void shrink() {
-        while (allocated > RetainedBytes.QUIET_BYTES) {
+        while (allocatedBytes > RetainedBytes.QUIET_BYTES) {
             release(chunks.removeLast());
         }
     }

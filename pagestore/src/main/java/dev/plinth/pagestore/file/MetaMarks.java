@@ -15,10 +15,10 @@ import java.lang.foreign.MemorySegment;
  * dev.plinth.walio.io.SideFile} beside the database, and so proves that they belong to this state.
  *
  * <p>The marks follow bbolt's fields in the meta page. bbolt ignores these bytes and writes zeros
- * there, so its first commit makes the side files void. Each mark is mixed with the checksum of
- * bbolt's fields, so a tool that only edits those fields makes them void too.
+ * there, so its first commit makes the side files void. Each mark is stored XORed with the checksum
+ * of bbolt's fields, so a tool that only edits those fields makes them void too.
  *
- * @param sums the mark of the pages' checksums
+ * @param sums the mark of the side file with the pages' checksums
  * @param caller the mark that the database's user has set
  */
 public record MetaMarks(long sums, long caller) {
@@ -42,6 +42,7 @@ public record MetaMarks(long sums, long caller) {
         page.set(Bytes.LONG, Meta.SIZE + Long.BYTES, mixed(caller, page));
     }
 
+    /** XORs a mark with the meta page's checksum. The same call encodes and decodes. */
     private static long mixed(long mark, MemorySegment page) {
         return mark == SideFile.NO_MARK ? mark : mark ^ Meta.checksum(page, 0);
     }
@@ -59,6 +60,7 @@ public record MetaMarks(long sums, long caller) {
             for (int i = 0; i < 2; i++) {
                 if (metas.validity().get(i) == Meta.Validity.OK
                         && !read(file, i * pageSize).equals(NONE)) {
+                    // Newly allocated memory is zeroed.
                     file.pwrite(arena.allocate(BYTES), i * pageSize + Meta.SIZE);
                 }
             }

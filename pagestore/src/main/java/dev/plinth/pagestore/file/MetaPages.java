@@ -12,8 +12,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Both meta pages of a file. The one with the larger transaction id is active if it is valid,
- * otherwise the other one.
+ * The two meta pages at the start of a database file, each of which describes a committed state.
+ * The one with the larger transaction id is active if it is valid, otherwise the other one.
  *
  * @param fields the fields of each page, whether valid or not
  * @param validity the result of validating each page
@@ -63,6 +63,7 @@ public record MetaPages(List<Meta> fields, List<Validity> validity) {
         return switch (validity) {
             case VERSION_MISMATCH -> new DatabaseException.VersionMismatch(path);
             case CHECKSUM -> new DatabaseException.ChecksumMismatch(path);
+            // OK cannot occur, because the caller has found no valid page.
             case INVALID, OK -> new DatabaseException.Invalid(path, Validity.INVALID.text());
         };
     }
@@ -70,7 +71,8 @@ public record MetaPages(List<Meta> fields, List<Validity> validity) {
     /**
      * Determines the page size of a file. Takes it from meta page 0 if that is valid; otherwise
      * looks for a valid meta page 1 at each possible position. If there is none either, returns
-     * {@code fallback}, and reading will then fail with the right error.
+     * {@code fallback}, and reading will then fail with the right error. Throws if the file is too
+     * short to have a meta page.
      */
     public static int findPageSize(DiskFile file, Path path, int fallback) throws IOException {
         long fileBytes = file.size();

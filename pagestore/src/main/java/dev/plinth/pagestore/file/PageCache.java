@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Steers the kernel's page cache once the database file is too large to stay in memory: it tells
- * the kernel which pages to read and which to drop. Any thread.
+ * the kernel which pages to read and which to drop. Any thread may call it.
  *
  * <p>On a page fault, the kernel reads 128 KiB or more around the page. That warms the cache up
  * quickly, but evicts useful pages once it is full. So we allow it for a limited number of faults.
@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PageCache {
     /**
-     * The limit is only asked for once the file is larger than this, because finding the size of
-     * the memory takes a while.
+     * {@link #limitSupplier} is only called once the file is larger than this, because finding out
+     * how much memory there is takes a while.
      */
     private static final long SMALL_FILE_BYTES = 64 << 20;
 
@@ -37,14 +37,16 @@ public final class PageCache {
     private final AtomicLong faults = new AtomicLong();
 
     /**
-     * The runs that were read lately. They are probably still cached, which saves a system call.
+     * The first pages of the runs (a page with its overflow pages) that were read lately. They are
+     * probably still cached, so no system call asks about them. {@link CheckedPages} serves as a
+     * plain set here.
      */
     private final CheckedPages recent = new CheckedPages();
 
     private int expiries;
 
     /** Gives {@link #limitBytes}; null once it has been called. */
-    private @Nullable LongSupplier unaskedLimit;
+    private @Nullable LongSupplier limitSupplier;
 
     private volatile long limitBytes = Long.MAX_VALUE;
 
@@ -54,21 +56,25 @@ public final class PageCache {
 
     /** Sets the size up to which the file fits into the memory. */
     public synchronized void limit(LongSupplier bytes) {
-        unaskedLimit = bytes;
+        limitSupplier = bytes;
         fileGrew();
     }
 
+    /** Asks for the limit once the file is large enough, and makes room in {@link #recent}. */
     synchronized void fileGrew() {
-        if (unaskedLimit != null && pageFile.fileBytes() > SMALL_FILE_BYTES) {
-            limitBytes = unaskedLimit.getAsLong();
-            unaskedLimit = null;
+        if (limitSupplier != null && pageFile.fileBytes() > SMALL_FILE_BYTES) {
+            limitBytes = limitSupplier.getAsLong();
+            limitSupplier = null;
         }
         if (isTooSmall()) {
             recent.ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
         }
     }
 
-    /** Call this whenever the pages' checks expire. */
+    /**
+     * Clears the set of recently read pages at every 30th call. The database calls this at regular
+     * times, whenever it makes all pages need a new validation.
+     */
     public synchronized void checksExpired() {
         if (++expiries % RECENT_EXPIRIES == 0) {
             recent.clear();
@@ -80,7 +86,11 @@ public final class PageCache {
         return pageFile.fileBytes() > limitBytes;
     }
 
-    /** Whether a reader should {@link #fetch} the run that begins at a page, or just touch it. */
+    /**
+     * Whether a reader should {@link #fetch} the run that begins at a page, or just touch it. It
+     * should fetch a page that is not cached, once the read-ahead of earlier faults may have filled
+     * the cache.
+     */
     boolean needsFetch(long page) {
         if (!isTooSmall() || recent.contains(page)) {
             return false;

@@ -40,9 +40,10 @@ import java.util.concurrent.atomic.AtomicInteger;
  * had written the same pages. That rule depends on the size of bbolt's mapping, which we compute
  * just for this purpose.
  *
- * <p>The file is never shorter than the high water mark of any state that one of its meta pages
- * points to. {@link #writeMeta} refuses to break this rule, and callers must tell {@link #shrinkTo}
- * about states whose meta page is not written yet.
+ * <p>A <em>state</em> is the version of the database that one commit has created, and its <em>high
+ * water mark</em> is its number of pages. The file is never shorter than the high water mark of any
+ * state that one of its meta pages points to. {@link #writeMeta} refuses to break this rule, and
+ * callers must tell {@link #shrinkTo} about states whose meta page is not written yet.
  *
  * <p>Any thread may read. Everything else is for the writer only.
  */
@@ -94,7 +95,7 @@ public final class PageFile implements AutoCloseable {
     private long aheadBytes = AHEAD_BYTES_MIN;
 
     /** The size that bbolt's mapping would have now. */
-    private long referenceMapBytes;
+    private long bboltMapBytes;
 
     /** How much of the file, from its start, is locked in memory. */
     private long lockedBytes;
@@ -110,9 +111,8 @@ public final class PageFile implements AutoCloseable {
         this.sums = new PageSums(path, pageSize);
         this.savedSums = new SavedSums(this, sums);
         this.fileBytes = file.size();
-        this.referenceMapBytes =
-                referenceMapSize(path, Math.max(fileBytes, options.initialMapBytes()));
-        this.mapping = file.map(0, referenceMapBytes, options.populate());
+        this.bboltMapBytes = bboltMapSize(path, Math.max(fileBytes, options.initialMapBytes()));
+        this.mapping = file.map(0, bboltMapBytes, options.populate());
         mappings.add(mapping);
         lockInMemory();
     }
@@ -125,10 +125,11 @@ public final class PageFile implements AutoCloseable {
         try {
             DiskFile file =
                     options.readOnly()
-                            ? locked(disk.open(path, 0, OpenFlag.READ), path, options)
+                            ? awaitLock(
+                                    disk.open(path, /* mode= */ 0, OpenFlag.READ), path, options)
                             : openForWriting(disk, path, options);
             try {
-                return opened(disk, path, file, options);
+                return ofLockedFile(disk, path, file, options);
             } catch (Throwable e) {
                 file.close();
                 throw e;
@@ -138,7 +139,7 @@ public final class PageFile implements AutoCloseable {
         }
     }
 
-    private static PageFile opened(Disk disk, Path path, DiskFile file, Options options)
+    private static PageFile ofLockedFile(Disk disk, Path path, DiskFile file, Options options)
             throws IOException {
         int pageSize = MetaPages.findPageSize(file, path, options.pageSize());
         long size = file.size();
@@ -148,13 +149,15 @@ public final class PageFile implements AutoCloseable {
         return new PageFile(disk, path, file, options, pageSize);
     }
 
-    private static DiskFile locked(DiskFile file, Path path, Options options) throws IOException {
+    /** Waits for the file's lock as the options say, and returns the file. Closes it on failure. */
+    private static DiskFile awaitLock(DiskFile file, Path path, Options options)
+            throws IOException {
         LockKind kind = options.readOnly() ? LockKind.FLOCK_SHARED : LockKind.FLOCK_EXCLUSIVE;
         LockWait wait = options.lockWait();
         try {
             long start = wait.clock().monotonicNanos();
             boolean noticed = false;
-            boolean isSilent =
+            boolean waitsForeverSilently =
                     wait.timeoutNanos() == 0 && wait.noticeAfterNanos() == Long.MAX_VALUE;
             long nextSelfCheck = LockWait.SELF_WAIT_NANOS;
             while (!file.tryLock(kind)) {
@@ -164,8 +167,10 @@ public final class PageFile implements AutoCloseable {
                         && elapsed > wait.timeoutNanos() - LockWait.RETRY_NANOS) {
                     throw new DatabaseException.LockTimeout(path);
                 }
-                if (isSilent && elapsed >= nextSelfCheck) {
-                    requireOtherHolder(file, path);
+                // Without a timeout or a notice, a wait for this process itself would hang
+                // unnoticed.
+                if (waitsForeverSilently && elapsed >= nextSelfCheck) {
+                    failIfHeldByThisProcess(file, path);
                     nextSelfCheck = elapsed + LockWait.SELF_WAIT_NANOS;
                 }
                 if (!noticed && elapsed >= wait.noticeAfterNanos()) {
@@ -181,7 +186,7 @@ public final class PageFile implements AutoCloseable {
         }
     }
 
-    private static void requireOtherHolder(DiskFile file, Path path) throws IOException {
+    private static void failIfHeldByThisProcess(DiskFile file, Path path) throws IOException {
         if (file.isFlockedByThisProcess()) {
             throw new IllegalStateException(
                     path
@@ -191,16 +196,20 @@ public final class PageFile implements AutoCloseable {
     }
 
     /**
-     * A new file is created under a temporary name and renamed once its first pages are durable, so
-     * a crash never leaves an incomplete file. The lock applies to the file, not its name, so a
-     * process waiting for it finds the complete file afterwards.
+     * Opens and locks the file, and creates it if necessary. A new file is created under a
+     * temporary name and renamed once its first pages are durable, so a crash never leaves an
+     * incomplete file. The lock applies to the file, not its name, so a process waiting for it
+     * finds the complete file afterwards.
      */
     private static DiskFile openForWriting(Disk disk, Path path, Options options)
             throws IOException {
         while (true) {
             if (disk.exists(path)) {
                 DiskFile file =
-                        locked(disk.open(path, 0, OpenFlag.READ, OpenFlag.WRITE), path, options);
+                        awaitLock(
+                                disk.open(path, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE),
+                                path,
+                                options);
                 try {
                     if (isAt(disk, path, file)) {
                         if (file.size() == 0) { // created by another program that got no further
@@ -217,7 +226,7 @@ public final class PageFile implements AutoCloseable {
             }
             Path unfinished = path.resolveSibling(path.getFileName() + ".new");
             DiskFile file =
-                    locked(
+                    awaitLock(
                             disk.open(
                                     unfinished,
                                     Disk.OWNER_FILE,
@@ -257,14 +266,34 @@ public final class PageFile implements AutoCloseable {
 
     private static void writeNewFile(DiskFile file, int pageSize) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment pages = arena.allocate((long) NEW_FILE_PAGES * pageSize, 4096);
+            MemorySegment pages =
+                    arena.allocate((long) NEW_FILE_PAGES * pageSize, /* byteAlignment= */ 4096);
             for (int i = 0; i < 2; i++) {
                 // The list of free pages is on page 2, and the root on page 3.
-                new Meta(pageSize, 0, 3, 0, 2, NEW_FILE_PAGES, i)
+                new Meta(
+                                pageSize,
+                                /* flags= */ 0,
+                                /* root= */ 3,
+                                /* rootSequence= */ 0,
+                                /* freelist= */ 2,
+                                NEW_FILE_PAGES,
+                                /* txid= */ i)
                         .write(pages, (long) i * pageSize, i);
             }
-            PageHeader.write(pages, 2L * pageSize, 2, PageHeader.FREELIST, 0, 0);
-            PageHeader.write(pages, 3L * pageSize, 3, PageHeader.LEAF, 0, 0);
+            PageHeader.write(
+                    pages,
+                    2L * pageSize,
+                    /* id= */ 2,
+                    PageHeader.FREELIST,
+                    /* count= */ 0,
+                    /* overflow= */ 0);
+            PageHeader.write(
+                    pages,
+                    3L * pageSize,
+                    /* id= */ 3,
+                    PageHeader.LEAF,
+                    /* count= */ 0,
+                    /* overflow= */ 0);
             file.pwrite(pages, 0);
             file.fsync();
         }
@@ -294,7 +323,7 @@ public final class PageFile implements AutoCloseable {
         return checked;
     }
 
-    /** Makes every page need a new check. Any thread. */
+    /** Makes every page need a new validation at its next use. Any thread may call this. */
     public void expireChecks() {
         long reads = mapping.deviceReads();
         checked.clear();
@@ -333,15 +362,16 @@ public final class PageFile implements AutoCloseable {
     }
 
     /**
-     * False once another file has replaced this one. The files beside it then belong to that one.
+     * Whether the path still names this file. If another file has replaced it, the side files
+     * belong to that one.
      */
     public boolean hasItsName() throws IOException {
         return isAt(disk, path, file);
     }
 
     /**
-     * Reads a page, which may be free, between two commits. Returns whether it matches its
-     * checksum. Any thread.
+     * Reads a page while no commit writes, so that even a free page is not seen half-written.
+     * Returns whether it matches its checksum. Any thread may call this.
      */
     public boolean readIntact(long page, MemorySegment target) throws IOException {
         synchronized (writing) {
@@ -357,7 +387,7 @@ public final class PageFile implements AutoCloseable {
     public void preload() throws IOException {
         long length = mapping.segment().byteSize();
         mappings.removeLast().close();
-        mapping = file.map(0, length, true);
+        mapping = file.map(0, length, /* populate= */ true);
         mappings.add(mapping);
     }
 
@@ -399,16 +429,16 @@ public final class PageFile implements AutoCloseable {
     // ---------------------------------------------------------------- growth
 
     /**
-     * Prepares {@link #growTo}. Fails if pages up to {@code highWaterMark} would exceed the maximum
-     * file size.
+     * Prepares {@link #growTo}, by computing the size of bbolt's mapping. Throws if pages up to
+     * {@code highWaterMark} would exceed the maximum file size.
      */
     public void reserve(long highWaterMark) {
-        long needed = (highWaterMark + 1) * pageSize;
+        long needed = (highWaterMark + 1) * pageSize; // with the spare page that growTo adds
         if (!hasRoomFor(highWaterMark)) {
             throw new DatabaseException.Full();
         }
-        if (needed >= referenceMapBytes) {
-            referenceMapBytes = referenceMapSize(path, Math.max(fileBytes, needed));
+        if (needed >= bboltMapBytes) {
+            bboltMapBytes = bboltMapSize(path, Math.max(fileBytes, needed));
         }
     }
 
@@ -445,8 +475,8 @@ public final class PageFile implements AutoCloseable {
         cache.fileGrew();
         if (wanted > fileBytes && options.syncGrowth()) {
             long size =
-                    referenceMapBytes <= options.allocationStepBytes()
-                            ? Math.max(referenceMapBytes, wanted)
+                    bboltMapBytes <= options.allocationStepBytes()
+                            ? Math.max(bboltMapBytes, wanted)
                             : wanted + options.allocationStepBytes();
             if (options.maxSizeBytes() > 0) {
                 size = Math.min(size, Math.max(options.maxSizeBytes(), fileBytes));
@@ -457,9 +487,8 @@ public final class PageFile implements AutoCloseable {
         }
         if (wanted > mapping.segment().byteSize()) {
             long length =
-                    Math.max(
-                            referenceMapBytes, Math.min(MAP_MAX, mapping.segment().byteSize() * 2));
-            Mapping larger = file.map(0, length, false);
+                    Math.max(bboltMapBytes, Math.min(MAP_MAX, mapping.segment().byteSize() * 2));
+            Mapping larger = file.map(0, length, /* populate= */ false);
             mappings.add(larger);
             if (lockedBytes > 0) {
                 mapping.unlock(0, lockedBytes);
@@ -486,8 +515,8 @@ public final class PageFile implements AutoCloseable {
      * both meta pages stay valid. The high water mark only falls below pages that no reader uses.
      * The caller must sync afterwards.
      *
-     * @param highWaterMark the largest one of the current state and of all states whose meta page
-     *     may still be written
+     * @param highWaterMark the largest high water mark among the current state and all states whose
+     *     meta page may still be written
      * @param cutBytesMax size of the largest piece to remove
      * @return whether the file was truncated
      */
@@ -508,13 +537,13 @@ public final class PageFile implements AutoCloseable {
         fileBytes = size;
         writtenEnd = Math.min(writtenEnd, size);
         lockedBytes = Math.min(lockedBytes, size);
-        referenceMapBytes = referenceMapSize(path, fileBytes);
+        bboltMapBytes = bboltMapSize(path, fileBytes);
         return true;
     }
 
     /**
-     * Also allocates the blocks, so that a full disk shows up here and not in the middle of a
-     * commit.
+     * Extends the file to a size. It allocates the blocks too, so that a full disk shows up here
+     * and not in the middle of a commit.
      */
     private void extend(long size) throws IOException {
         try {
@@ -531,7 +560,7 @@ public final class PageFile implements AutoCloseable {
         fileBytes = size;
     }
 
-    private static long referenceMapSize(Path path, long bytes) {
+    private static long bboltMapSize(Path path, long bytes) {
         for (long size = MAP_MIN; size <= MAP_STEP; size *= 2) {
             if (bytes <= size) {
                 return size;
@@ -593,9 +622,9 @@ public final class PageFile implements AutoCloseable {
                 || end <= writtenEnd) {
             return;
         }
-        long fresh = end - Math.max(writtenEnd, oldHighWaterMark * pageSize);
+        long newlyWrittenBytes = end - Math.max(writtenEnd, oldHighWaterMark * pageSize);
         writtenEnd = end;
-        if (fresh <= aheadBytes / 4) {
+        if (newlyWrittenBytes <= aheadBytes / 4) {
             long length = Math.min(aheadBytes, fileBytes - end);
             List<MemorySegment> pieces = new ArrayList<>();
             for (long at = 0; at < length; at += ZEROS_BYTES) {
@@ -607,12 +636,18 @@ public final class PageFile implements AutoCloseable {
         }
     }
 
-    /** Writes a few of the pages that are waiting for a sync. Returns false if there are few. */
+    /**
+     * Sends some of the pages that wait for a sync to the device. Returns false, and does nothing,
+     * if only few are waiting.
+     */
     public boolean writeBehind() throws IOException {
         return unsynced.writeBehind(file);
     }
 
-    /** Like {@link #sync}, but leaves room in the device's queue for other writes. */
+    /**
+     * Syncs the file, but first sends its pages to the device in small pieces, which leaves room in
+     * the device's queue for other writes.
+     */
     public void syncGently() throws IOException {
         unsynced.writeBack(file);
         file.fdatasync();

@@ -12,7 +12,8 @@ import java.util.Locale;
 /**
  * Validates the bytes of pages for one committed state of the database, whether they are in the
  * mapping or in a buffer. A run is a page with its overflow pages. Invalid bytes cause a {@link
- * DatabaseException.Corrupted}, never an access outside the run. Immutable; any thread.
+ * DatabaseException.Corrupted}, never an access outside the run. The texts that begin with
+ * "assertion failed" are bbolt's. Immutable.
  */
 public final class PageRules {
     private final Path file;
@@ -25,6 +26,7 @@ public final class PageRules {
     /**
      * Creates the rules for a state.
      *
+     * @param highWaterMark number of pages that the state has
      * @param pagesInFile number of complete pages that the file has
      */
     PageRules(
@@ -66,7 +68,8 @@ public final class PageRules {
     public void requireRun(MemorySegment bytes, long offset, long page) {
         long id = PageHeader.id(bytes, offset);
         if (id != page) {
-            sums.require(page, 1, bytes, offset);
+            // Here and below: if the checksum does not match either, report that instead.
+            sums.require(page, /* count= */ 1, bytes, offset);
             throw corrupted(
                     page,
                     "assertion failed: Page expected to be: "
@@ -76,7 +79,7 @@ public final class PageRules {
         }
         long overflow = PageHeader.overflow(bytes, offset);
         if (overflow >= readableEnd() - page) {
-            sums.require(page, 1, bytes, offset);
+            sums.require(page, /* count= */ 1, bytes, offset);
             throw corrupted(
                     page, overflow + " overflow pages reach beyond page " + (readableEnd() - 1));
         }
@@ -161,7 +164,7 @@ public final class PageRules {
             long keySize = BranchPage.keySize(bytes, element);
             long key = BranchPage.keyOffset(bytes, element);
             if (keySize < 0 || key + keySize > end) {
-                throw corrupted(page, elementOutside(i, key - offset, keySize, 0));
+                throw corrupted(page, elementOutside(i, key - offset, keySize, /* valueSize= */ 0));
             }
             if (BranchPage.child(bytes, element) == page) {
                 throw corrupted(page, "element " + i + " leads back to the page itself");

@@ -70,7 +70,7 @@ public final class PageSums {
         return chunk < current.length ? current[(int) chunk][(int) page & (CHUNK_PAGES - 1)] : NONE;
     }
 
-    /** Writer-only. */
+    /** Sets a page's checksum. Only the writer may call this. */
     void set(long page, int sum) {
         int[][] current = chunks;
         int chunk = Math.toIntExact(page >>> CHUNK_SHIFT);
@@ -85,11 +85,14 @@ public final class PageSums {
         current[chunk][(int) page & (CHUNK_PAGES - 1)] = sum;
     }
 
-    /** Takes the bytes at an offset as the right content of some pages. Writer-only. */
+    /**
+     * Computes and sets the checksums of {@code count} pages from {@code first} on, whose content
+     * is at an offset in {@code bytes}. Only the writer may call this.
+     */
     void update(long first, long count, MemorySegment bytes, long offset, CRC32C crc) {
         for (long done = 0; done < count; done += PAGES_AT_ONCE) {
             int pages = (int) Math.min(PAGES_AT_ONCE, count - done);
-            ByteBuffer part = readable(bytes, offset + done * pageSize, pages);
+            ByteBuffer part = touchedBuffer(bytes, offset + done * pageSize, pages);
             for (int i = 0; i < pages; i++) {
                 set(first + done + i, sum(crc, part.limit((i + 1) * pageSize)));
             }
@@ -103,10 +106,10 @@ public final class PageSums {
     }
 
     private int compute(MemorySegment bytes, long offset) {
-        return sum(new CRC32C(), readable(bytes, offset, 1));
+        return sum(new CRC32C(), touchedBuffer(bytes, offset, /* pages= */ 1));
     }
 
-    private ByteBuffer readable(MemorySegment bytes, long offset, int pages) {
+    private ByteBuffer touchedBuffer(MemorySegment bytes, long offset, int pages) {
         // Touch each page first. If the device cannot read a mapped page, that throws here, while
         // the same fault within the CRC's machine code would crash the JVM.
         long length = (long) pages * pageSize;
@@ -138,15 +141,17 @@ public final class PageSums {
     }
 
     /**
-     * Reports a page, and returns the error for its reader.
+     * Tells the listener that a page is damaged, and returns the error for its reader.
      *
-     * @param run the run with that page, to name its keys; empty if it is not known
+     * @param run the bytes of the run (a page with its overflow pages) that contains the damage, to
+     *     name its keys; empty if it is not known
      */
     public DatabaseException.Corrupted damaged(long page, MemorySegment run) {
         List<String> keys = new ArrayList<>();
         List<byte[]> values = new ArrayList<>();
-        long room = Math.max(0, run.byteSize() - PageHeader.SIZE) / LeafPage.ELEMENT_SIZE;
-        for (int i = 0; i < room && i < PageHeader.count(run, 0); i++) {
+        // The page is damaged, so none of its counts, positions and sizes can be trusted.
+        long elementsMax = Math.max(0, run.byteSize() - PageHeader.SIZE) / LeafPage.ELEMENT_SIZE;
+        for (int i = 0; i < elementsMax && i < PageHeader.count(run, 0); i++) {
             long element = LeafPage.element(0, i);
             boolean isBranch = PageHeader.flags(run, 0) == PageHeader.BRANCH;
             long at =
@@ -155,13 +160,13 @@ public final class PageSums {
                             : LeafPage.keyOffset(run, element);
             int length =
                     isBranch ? BranchPage.keySize(run, element) : LeafPage.keySize(run, element);
-            byte[] key = part(run, at, Math.min(length, KEY_BYTES_SHOWN));
+            byte[] key = copyIfInside(run, at, Math.min(length, KEY_BYTES_SHOWN));
             if (key.length > 0) {
                 keys.add(KeyText.printableOrHex(key));
             }
             if (!isBranch) {
                 values.add(
-                        part(
+                        copyIfInside(
                                 run,
                                 at + length,
                                 Math.min(LeafPage.valueSize(run, element), VALUE_BYTES_SHOWN)));
@@ -176,7 +181,7 @@ public final class PageSums {
         return error;
     }
 
-    private static byte[] part(MemorySegment run, long at, int length) {
+    private static byte[] copyIfInside(MemorySegment run, long at, int length) {
         return at < 0 || length < 0 || at > run.byteSize() - length
                 ? new byte[0]
                 : Bytes.copy(run, at, length);

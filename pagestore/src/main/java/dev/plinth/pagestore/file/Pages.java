@@ -8,7 +8,7 @@ import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 
 /**
- * The tree pages of one committed state, read through a mapping of the file. Immutable; any thread.
+ * The tree pages of one committed state, read through a mapping of the file. Immutable.
  *
  * <p>All access to a page goes through {@link #locate}. The first access validates the whole run,
  * the page with its overflow pages: its checksums, id, type and length, and that each element is
@@ -18,13 +18,14 @@ import java.util.function.LongPredicate;
  */
 public final class Pages {
     /**
-     * A deeper tree must contain a cycle, because each level at least doubles the number of pages.
+     * The most levels that one tree can have. A deeper tree must contain a cycle, because each
+     * level at least doubles the number of pages.
      */
     public static final int DEPTH_MAX = 64;
 
     /**
-     * Limit for the levels of nested buckets and their trees together. A walk from the root stops
-     * there.
+     * The limit for the levels of nested buckets and their trees together. A walk from the root
+     * takes a deeper path for a cycle.
      */
     public static final int PATH_MAX = 640;
 
@@ -37,7 +38,7 @@ public final class Pages {
     private final PageCache cache;
 
     /**
-     * Creates a view of the pages below a high water mark.
+     * Creates a view of the first {@code highWaterMark} pages, which are those of the state.
      *
      * @param fileBytes length of the file; pages after its end are never accessed
      */
@@ -94,6 +95,7 @@ public final class Pages {
         return page * pageSize;
     }
 
+    /** If the file does not fit into the page cache, loads just this run, without read-ahead. */
     private void fetchIfNeeded(long page) {
         rules.requireReadable(page);
         if (cache.needsFetch(page)) {
@@ -109,6 +111,7 @@ public final class Pages {
 
     /** Compares each wanted page that has a checksum with it, and passes on the mismatches. */
     public void findDamage(LongPredicate isWanted, Consumer<DatabaseException.Corrupted> found) {
+        // Pages 0 and 1 are the meta pages.
         for (long page = 2; page < readableEnd(); page++) {
             if (isWanted.test(page) && !sums.matches(page, map, page * pageSize)) {
                 // An overflow page has no header, and so no keys that we could name.

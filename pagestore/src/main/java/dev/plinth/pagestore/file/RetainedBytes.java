@@ -20,7 +20,7 @@ public final class RetainedBytes {
     /** Creates the limit for a writer that has not had a transaction yet. */
     public RetainedBytes() {}
 
-    /** The limit after a transaction that needed so many bytes. */
+    /** Updates the limit after a transaction that needed so many bytes, and returns it. */
     public long after(long neededBytes) {
         limit =
                 Math.clamp(

@@ -14,9 +14,9 @@ import java.util.zip.CRC32C;
 /**
  * Saves the page checksums ({@link PageSums}) of the durable state in the {@link SideFile} {@code
  * NAME.sums.N}, and loads them when the database is opened. The meta page stores the <em>mark</em>,
- * a hash that identifies the saved records. Each checkpoint appends the groups of pages that have
- * changed, before it writes its meta page. Free pages have no checksum there, so a start finds them
- * without reading the trees.
+ * a hash that identifies the saved records. Each checkpoint appends the checksums of each group of
+ * 32 pages that has changed, before it writes its meta page. Free pages have no checksum there, so
+ * a start finds them without reading the trees.
  *
  * <pre>
  *   record:  groups of { u32 number, u32 checksum [32] }
@@ -33,10 +33,16 @@ public final class SavedSums {
     private static final int GROUP_BYTES = Integer.BYTES * (1 + GROUP_PAGES);
     private static final int GROUPS_PER_RECORD = 1024;
 
-    /** A start reads the records one by one, so even small ones must not pile up. */
+    /**
+     * After this many checkpoints, the side file is written anew. A start reads the records one by
+     * one, so even small ones must not pile up.
+     */
     private static final int CHECKPOINTS_PER_FILE = 256;
 
-    /** The runs that a commit has written and freed, each as its first page and its length. */
+    /**
+     * The runs of adjacent pages that a commit has written and freed, each as its first page and
+     * its length.
+     */
     private record Commit(long txid, long[] written, long[] freed) {}
 
     private final PageFile pageFile;
@@ -45,11 +51,11 @@ public final class SavedSums {
     private final Queue<Commit> commits = new ConcurrentLinkedQueue<>();
 
     /** The pages of the state that was found or saved last. */
-    private final BitSet used = new BitSet();
+    private final BitSet usedPages = new BitSet();
 
     private MetaMarks found = MetaMarks.NONE;
     private long lastMark = SideFile.NO_MARK;
-    private int checkpoints;
+    private int checkpointsInFile;
 
     SavedSums(PageFile pageFile, PageSums sums) {
         this.pageFile = pageFile;
@@ -69,22 +75,24 @@ public final class SavedSums {
         }
         try {
             if (isWritable) {
+                // A copy from another machine carries its side files after its last page.
                 Trailer.unpack(pageFile, pages * pageFile.pageSize(), marks);
             }
             long[] positions = file.open(marks.sums(), isWritable);
             for (long position : positions) {
-                take(
+                applyRecord(
                         ByteBuffer.wrap(file.read(position))
                                 .order(ByteOrder.LITTLE_ENDIAN)
                                 .asIntBuffer(),
                         pages);
             }
-            checkpoints = positions.length - groups(pages) / GROUPS_PER_RECORD;
+            // The first records have all groups. Each later one counts as a checkpoint.
+            checkpointsInFile = positions.length - groupCount(pages) / GROUPS_PER_RECORD;
             found = marks;
             lastMark = marks.sums();
         } catch (IOException e) {
             sums.clear();
-            used.clear();
+            usedPages.clear();
             file.close();
             if (isWritable) {
                 LOG.log(
@@ -95,7 +103,7 @@ public final class SavedSums {
         }
     }
 
-    private void take(IntBuffer record, long pages) {
+    private void applyRecord(IntBuffer record, long pages) {
         int[] group = new int[1 + GROUP_PAGES];
         while (record.remaining() >= group.length) {
             record.get(group);
@@ -103,7 +111,7 @@ public final class SavedSums {
             // Earlier states may have been longer.
             for (int i = 0; i < GROUP_PAGES && first + i < pages; i++) {
                 sums.set(first + i, group[1 + i]);
-                used.set((int) (first + i), group[1 + i] != PageSums.NONE);
+                usedPages.set((int) (first + i), group[1 + i] != PageSums.NONE);
             }
         }
     }
@@ -119,7 +127,8 @@ public final class SavedSums {
     }
 
     /**
-     * The caller's mark in the state that was found. It only counts together with the checksums.
+     * The mark that the database's user had set in the state that was found. It is {@link
+     * SideFile#NO_MARK} unless the checksums were loaded.
      */
     public long callerMark() {
         return found.caller();
@@ -128,20 +137,20 @@ public final class SavedSums {
     /** The free pages of the state that was loaded. */
     public long[] freePages(long highWaterMark) {
         BitSet free = new BitSet();
-        free.set(2, Math.toIntExact(highWaterMark));
-        free.andNot(used);
+        free.set(2, Math.toIntExact(highWaterMark)); // pages 0 and 1 are the meta pages
+        free.andNot(usedPages);
         return free.stream().asLongStream().toArray();
     }
 
     /** Computes the checksums of a state that has none, from its pages as they are. */
     public void compute(Pages pages, long[] freePages) {
-        used.set(2, Math.toIntExact(pages.highWaterMark()));
+        usedPages.set(2, Math.toIntExact(pages.highWaterMark()));
         for (long page : freePages) {
-            used.clear((int) page);
+            usedPages.clear((int) page);
         }
         CRC32C crc = new CRC32C();
-        for (int page = used.nextSetBit(0); page >= 0; page = used.nextSetBit(page + 1)) {
-            sums.update(page, 1, pages.map(), (long) page * pages.pageSize(), crc);
+        for (int page = usedPages.nextSetBit(0); page >= 0; page = usedPages.nextSetBit(page + 1)) {
+            sums.update(page, /* count= */ 1, pages.map(), (long) page * pages.pageSize(), crc);
         }
     }
 
@@ -159,9 +168,11 @@ public final class SavedSums {
     }
 
     /**
-     * Makes the checksums of a state durable. A reader slot must protect that state.
+     * Makes the checksums of a state durable. The caller must keep a read transaction on that state
+     * open.
      *
-     * @return the mark for its meta page
+     * @return the mark for its meta page; {@link SideFile#NO_MARK} if the disk is full, or another
+     *     file has replaced the database
      */
     public long save(Meta state) throws IOException {
         lastMark = SideFile.NO_MARK;
@@ -170,20 +181,22 @@ public final class SavedSums {
         for (Commit next = commits.peek();
                 next != null && next.txid <= state.txid();
                 next = commits.peek()) {
-            change(next.written, true, changed);
-            change(next.freed, false, changed);
+            markRuns(next.written, /* isUsed= */ true, changed);
+            markRuns(next.freed, /* isUsed= */ false, changed);
             commits.remove();
         }
         if (!pageFile.hasItsName()) {
             return SideFile.NO_MARK;
         }
-        int groups = groups(state.highWaterMark());
+        int groups = groupCount(state.highWaterMark());
         try {
+            // Write all groups anew if the file has many checkpoints, or over twice the needed
+            // size.
             if (!file.isOpen()
-                    || ++checkpoints > CHECKPOINTS_PER_FILE
+                    || ++checkpointsInFile > CHECKPOINTS_PER_FILE
                     || file.sizeBytes() > (2L * groups + GROUPS_PER_RECORD) * GROUP_BYTES) {
                 file.startOver();
-                checkpoints = 0;
+                checkpointsInFile = 0;
                 changed.set(0, groups);
             }
             append(changed);
@@ -193,7 +206,8 @@ public final class SavedSums {
             if (!SideFile.isOutOfSpace(e)) {
                 throw e;
             }
-            // A defragmentation needs checkpoints to make room.
+            // A full disk must not fail the checkpoint: a defragmentation needs checkpoints to make
+            // room.
             LOG.log(
                     System.Logger.Level.WARNING,
                     "cannot save the checksums; trying again at the next checkpoint: error={0}",
@@ -203,16 +217,19 @@ public final class SavedSums {
         }
     }
 
-    private static int groups(long pages) {
+    private static int groupCount(long pages) {
         return Math.toIntExact(Math.ceilDiv(pages, GROUP_PAGES));
     }
 
-    private void change(long[] runs, boolean isUsed, BitSet changedGroups) {
+    /**
+     * Marks the pages of the runs as used or free, and adds their groups to {@code changedGroups}.
+     */
+    private void markRuns(long[] runs, boolean isUsed, BitSet changedGroups) {
         for (int i = 0; i < runs.length; i += 2) {
             int first = (int) runs[i];
             int end = Math.toIntExact(runs[i] + runs[i + 1]);
-            used.set(first, end, isUsed);
-            changedGroups.set(first / GROUP_PAGES, groups(end));
+            usedPages.set(first, end, isUsed);
+            changedGroups.set(first / GROUP_PAGES, groupCount(end));
         }
     }
 
@@ -227,7 +244,7 @@ public final class SavedSums {
             }
             record.putInt(group);
             for (int page = group * GROUP_PAGES; page < (group + 1) * GROUP_PAGES; page++) {
-                record.putInt(used.get(page) ? sums.get(page) : PageSums.NONE);
+                record.putInt(usedPages.get(page) ? sums.get(page) : PageSums.NONE);
             }
         }
         file.append(record.array(), record.position());

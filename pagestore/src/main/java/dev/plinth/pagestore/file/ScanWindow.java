@@ -8,7 +8,7 @@ import java.util.Queue;
  * Keeps a long scan from filling the page cache, if the database file is larger than the memory
  * ({@link PageCache}). It reads ahead as long as the scan goes through the file in order, forwards
  * or backwards, and drops the pages that the scan has left behind. Pages that were in the cache
- * before stay there. One thread at a time.
+ * before stay there. Only one thread at a time may use it.
  */
 public final class ScanWindow implements AutoCloseable {
     private static final long AHEAD_BYTES_MAX = 2 << 20;
@@ -19,7 +19,9 @@ public final class ScanWindow implements AutoCloseable {
      */
     private static final long KEPT_BYTES_MAX = 16 << 20;
 
-    /** A longer jump ends a sequence. */
+    /**
+     * A longer jump ends a <em>sequence</em>, which is a series of reads in the order of the file.
+     */
     private static final long GAP_BYTES_MAX = 256 << 10;
 
     private final PageCache cache;
@@ -30,9 +32,9 @@ public final class ScanWindow implements AutoCloseable {
     private long lastStart;
     private long lastEnd;
 
-    // What we have read for the current sequence, and how much of it the scan has needed.
-    private long low;
-    private long high;
+    // The range that has been loaded for the current sequence, and how much the scan has needed.
+    private long loadedStart;
+    private long loadedEnd;
     private long neededBytes;
 
     public ScanWindow(PageCache cache) {
@@ -54,7 +56,10 @@ public final class ScanWindow implements AutoCloseable {
         return pages.locate(page);
     }
 
-    /** Call this before the scan reads a range of the file. */
+    /**
+     * Starts to load a range of the file, and what lies ahead of it. Call this before the scan
+     * reads the range.
+     */
     public void need(long start, long length) {
         if (length == 0 || !cache.isTooSmall()) {
             return;
@@ -62,17 +67,19 @@ public final class ScanWindow implements AutoCloseable {
         long end = start + length;
         if (start > lastEnd + GAP_BYTES_MAX || end < lastStart - GAP_BYTES_MAX) {
             lastStart = start;
-            low = start;
-            high = start;
+            loadedStart = start;
+            loadedEnd = start;
             neededBytes = 0;
         }
+        // The read-ahead grows with the sequence. Load more, in the scan's direction, once less
+        // than half of it is left.
         long ahead = Math.min(AHEAD_BYTES_MAX, neededBytes);
-        if (start < lastStart && start - ahead / 2 < low) {
-            read(start - ahead, low);
-            low = start - ahead;
-        } else if (start >= lastStart && end + ahead / 2 > high) {
-            read(high, end + ahead);
-            high = end + ahead;
+        if (start < lastStart && start - ahead / 2 < loadedStart) {
+            read(start - ahead, loadedStart);
+            loadedStart = start - ahead;
+        } else if (start >= lastStart && end + ahead / 2 > loadedEnd) {
+            read(loadedEnd, end + ahead);
+            loadedEnd = end + ahead;
         }
         neededBytes += length;
         lastStart = start;
@@ -96,7 +103,7 @@ public final class ScanWindow implements AutoCloseable {
         }
     }
 
-    /** Drops the rest. The file must still be open. */
+    /** Drops the remaining pages that this window has loaded. The file must still be open. */
     @Override
     public void close() {
         keepAtMost(0);

@@ -19,15 +19,16 @@ import java.util.List;
  * The end of a database copy that is sent to another machine. It follows the last page, and carries
  * the {@linkplain SideFile side files} with the page checksums and the caller's records, so that
  * the receiver need not read all pages to derive them. bbolt takes these bytes for unused space.
- * One thread at a time.
+ * Only one thread at a time may use it.
  *
  * <pre>
  *   trailer:  a part for the checksums, then perhaps one for the caller's records
  *   part:     a page with { u64 mark, u64 length, u8 kind [16] }, then the file, padded to pages
  * </pre>
  *
- * <p>The trailer needs no checksum of its own: the unpacked files only count if their records lead
- * to the marks in the meta page.
+ * <p>A <em>mark</em> is a hash that identifies the records of a side file, and the <em>kind</em> is
+ * the part of its name that says what it contains. The trailer needs no checksum of its own: the
+ * unpacked files only count if the hashes of their records match the marks in the meta page.
  */
 public final class Trailer implements AutoCloseable {
     private static final int KIND_OFFSET = 2 * Long.BYTES;
@@ -46,17 +47,17 @@ public final class Trailer implements AutoCloseable {
     /** Opens the side files that a state's marks identify. Leaves out what cannot be opened. */
     public Trailer(PageFile pageFile, MetaMarks wanted, String callerKind) {
         this.pageFile = pageFile;
-        if (!add(SavedSums.KIND, wanted.sums())) {
+        if (!tryAddPart(SavedSums.KIND, wanted.sums())) {
             marks = MetaMarks.NONE;
         } else {
             marks =
-                    add(callerKind, wanted.caller())
+                    tryAddPart(callerKind, wanted.caller())
                             ? wanted
                             : new MetaMarks(wanted.sums(), SideFile.NO_MARK);
         }
     }
 
-    private boolean add(String kind, long mark) {
+    private boolean tryAddPart(String kind, long mark) {
         if (mark == SideFile.NO_MARK || !isKind(kind)) {
             return false;
         }
@@ -64,7 +65,12 @@ public final class Trailer implements AutoCloseable {
             Path path = pageFile.sideFile(kind, ANY_FORMAT).pathOf(mark);
             long length = pageFile.disk().status(path).sizeBytes();
             // The open file keeps its records, even if its writer starts over.
-            parts.add(new Part(kind, mark, pageFile.disk().open(path, 0, OpenFlag.READ), length));
+            parts.add(
+                    new Part(
+                            kind,
+                            mark,
+                            pageFile.disk().open(path, /* mode= */ 0, OpenFlag.READ),
+                            length));
             return true;
         } catch (IOException _) {
             return false;
@@ -131,16 +137,20 @@ public final class Trailer implements AutoCloseable {
         }
         unpackPart(pageFile, position + bytes, marks.caller());
         pageFile.disk().syncDirectory(requireNonNull(pageFile.path().toAbsolutePath().getParent()));
-        // Commits will overwrite the trailer, so a start after a crash must not find it again.
+        // Zero its first page. Commits will overwrite the trailer, so a start after a crash must
+        // not find it again.
         try (Arena arena = Arena.ofConfined()) {
             DurableWrite.write(pageFile.file(), arena.allocate(pageFile.pageSize()), position);
         }
     }
 
-    /** Returns the size of the part; 0 if there is none. */
+    /**
+     * Writes the part at a position to its side file, if it has this mark. Returns the size of the
+     * part; 0 if there is no such part.
+     */
     private static long unpackPart(PageFile pageFile, long position, long mark) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
-            // One more byte ends the kind, whatever the file has.
+            // The additional byte stays zero, and so terminates the kind even if the file does not.
             MemorySegment head = arena.allocate(KIND_OFFSET + KIND_BYTES + 1, Long.BYTES);
             pageFile.file().pread(head.asSlice(0, KIND_OFFSET + KIND_BYTES), position);
             long start = position + pageFile.pageSize();

@@ -9,17 +9,23 @@ import org.jspecify.annotations.Nullable;
  * Tracks the database pages written since the last checkpoint, with one bit per page, and sends
  * them to the device in small pieces. The writer adds pages. A checkpoint takes the whole set and
  * writes the pages to the device in ascending order, with at most two pieces in flight. This keeps
- * the device's queue short for the log, whose syncs would otherwise wait behind the whole
- * checkpoint. The sync that follows has almost nothing left to do.
+ * the device's queue short for the server's write-ahead log, whose syncs would otherwise wait
+ * behind the whole checkpoint. The sync that follows has almost nothing left to do.
  *
  * <p>Between checkpoints, {@link #writeBehind} writes smaller pieces, so that a checkpoint usually
  * finds only a few pages.
  */
 final class UnsyncedRuns {
-    /** Large enough to keep the device busy, small enough to wait for. */
+    /**
+     * The size of a checkpoint's pieces: large enough to keep the device busy, and small enough to
+     * wait for.
+     */
     private static final long PIECE_BYTES = 256 << 10;
 
-    /** A write to the log that queues behind this much takes about twice as long as usual. */
+    /**
+     * The size of the pieces of {@link #writeBehind}. A write to the log that queues behind this
+     * much takes about twice as long as usual.
+     */
     static final int BEHIND_PIECE_BYTES = 128 << 10;
 
     /**
@@ -31,11 +37,14 @@ final class UnsyncedRuns {
     private record Span(long position, long length) {}
 
     private final int pageSize;
+
+    /** The set of pages: page n has bit {@code n % 64} of word {@code n / 64}. */
     private long[] words = new long[64];
+
     private long count;
 
     /** The page at which {@link #writeBehind} goes on, so that every page has its turn. */
-    private long sweep;
+    private long sweepPage;
 
     UnsyncedRuns(int pageSize) {
         this.pageSize = pageSize;
@@ -56,7 +65,7 @@ final class UnsyncedRuns {
         }
     }
 
-    private synchronized long[] take() {
+    private synchronized long[] takeAll() {
         long[] taken = words;
         words = new long[taken.length];
         count = 0;
@@ -74,12 +83,16 @@ final class UnsyncedRuns {
         return true;
     }
 
+    /**
+     * Removes the next pages from the set, and returns the range of the file that contains them.
+     * Returns null if too few are waiting.
+     */
     private synchronized @Nullable Span takePiece() {
         if (count * pageSize <= WAITING_BYTES_MAX) {
             return null;
         }
         long end = (long) words.length << 6;
-        long start = next(words, sweep, end);
+        long start = next(words, sweepPage, end);
         if (start == end) {
             start = next(words, 0, end);
         }
@@ -87,17 +100,17 @@ final class UnsyncedRuns {
         for (long bytes = 0; page < end && bytes < BEHIND_PIECE_BYTES; bytes += pageSize) {
             words[(int) (page >>> 6)] &= ~(1L << page);
             count--;
-            sweep = page + 1;
-            page = next(words, sweep, end);
+            sweepPage = page + 1;
+            page = next(words, sweepPage, end);
         }
-        return new Span(start * pageSize, (sweep - start) * pageSize);
+        return new Span(start * pageSize, (sweepPage - start) * pageSize);
     }
 
     /** Writes all pages to the device. The caller must sync afterwards. */
     void writeBack(DiskFile file) throws IOException {
-        long[] pages = take();
+        long[] pages = takeAll();
         long end = (long) pages.length << 6;
-        long previous = -1;
+        long previousPosition = -1;
         long previousLength = 0;
         for (long start = next(pages, 0, end); start < end; ) {
             long stop = start;
@@ -110,10 +123,10 @@ final class UnsyncedRuns {
             long position = start * pageSize;
             long length = (stop - start) * pageSize;
             file.startWriteback(position, length);
-            if (previous >= 0) {
-                file.awaitWriteback(previous, previousLength);
+            if (previousPosition >= 0) {
+                file.awaitWriteback(previousPosition, previousLength);
             }
-            previous = position;
+            previousPosition = position;
             previousLength = length;
             start = next(pages, stop, end);
         }

@@ -7,22 +7,26 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A second, writable mapping of the database file. A large commit without a sync builds its pages
- * directly in it, where they go to free pages of the file. Scattered pages otherwise take a copy
+ * A second, writable mapping of the database file. A large commit without a sync builds those of
+ * its pages directly in it that reuse free pages of the file. Scattered pages otherwise take a copy
  * and a system call each, which is most of the time of a load in random order. Readers never get
  * this mapping. Owned by the writer.
  *
- * <p>It only pays for {@link Durability#NEVER}, because the kernel protects a page again when it
- * writes it to the device, and the fault that follows costs as much as the call.
+ * <p>It only helps with {@link Durability#NEVER}. When the kernel writes a page to the device, it
+ * makes the page read-only again, and the page fault of the next change costs as much as a system
+ * call.
  *
- * <p>The kernel may treat all pages of a folio as dirty after a write to one of them. So a commit
- * only uses the mapping if commits are changing a large part of the file, so that the other pages
- * would soon be dirty anyway, or if so much is free that its pages are close together.
+ * <p>The kernel may treat all pages of a folio (a group of pages that it caches as one unit) as
+ * dirty after a write to one of them. So a commit only uses the mapping if commits are changing a
+ * large part of the file, so that the other pages would soon be dirty anyway, or if so much is free
+ * that its pages are close together.
  */
 public final class WritableMapping implements AutoCloseable {
     /** A smaller commit gains too little to be worth a mapping. */
     private static final long PAGES_MIN = 128;
 
+    // A commit uses the mapping if it changes 1/64 of the file and 1/8 is unsynced, or if 1/4 is
+    // free.
     private static final long FILE_PAGES_PER_CHANGED_PAGE = 64;
     private static final long FILE_PAGES_PER_UNSYNCED_PAGE = 8;
     private static final long FILE_PAGES_PER_FREE_PAGE = 4;
@@ -43,12 +47,13 @@ public final class WritableMapping implements AutoCloseable {
     }
 
     /**
-     * The writable mapping up to the high water mark, for a commit that will write about {@code
-     * pages}. Null if the commit should use write calls.
+     * Returns the writable mapping of the first {@code highWaterMark} pages, for a commit that will
+     * write about {@code pages}. Null if the commit should use write calls.
      */
     public @Nullable MemorySegment forCommit(long pages, long freePages, long highWaterMark) {
         if (syncs != pageFile.syncs()) {
-            // Each mapped page would fault now. In a new mapping, one fault can map a whole folio.
+            // After a sync, each mapped page would fault again. In a new mapping, one fault can map
+            // a whole folio.
             close();
             syncs = pageFile.syncs();
             unsyncedPages = 0;
@@ -61,14 +66,16 @@ public final class WritableMapping implements AutoCloseable {
         if (!isPossible || pages < PAGES_MIN || !(isWidespread || isDense)) {
             return null;
         }
-        // A page and its checksum must change together.
+        // Do not use the mapping with checksums, because a page and its checksum must change
+        // together. Nor use it if the file is larger than the page cache, because each fault could
+        // read from the device.
         if (!pageFile.sums().isEmpty() || pageFile.cache().isTooSmall()) {
             return null;
         }
         long bytes = highWaterMark * pageFile.pageSize();
         if (mapping == null || mapping.segment().byteSize() < bytes) {
             close();
-            mapping = mapOrNull(2 * bytes);
+            mapping = mapOrNull(2 * bytes); // with room for the file to grow
             isPossible = mapping != null;
         }
         return mapping == null ? null : mapping.segment().asSlice(0, bytes);

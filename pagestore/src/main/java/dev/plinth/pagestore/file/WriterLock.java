@@ -14,12 +14,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class WriterLock {
     /** Fair, so that a loop that shrinks the file cannot lock out other writers. */
-    private final Semaphore permit = new Semaphore(1, true);
+    private final Semaphore permit = new Semaphore(1, /* fair= */ true);
 
     private final Path path;
     private final Clock clock;
 
-    /** The thread that has acquired or taken over the lock. It may have passed it on. */
+    /**
+     * The thread that has acquired or taken over the lock. It may have passed its transaction on to
+     * another thread since.
+     */
     private volatile @Nullable Thread acquirer;
 
     /** Whether only {@link #acquirer} can release the lock. Only that thread reads this. */
@@ -33,8 +36,8 @@ public final class WriterLock {
     /**
      * Waits for the lock. An interrupt does not end the wait.
      *
-     * @throws IllegalStateException if this thread has pinned the lock, or has acquired it and
-     *     nobody releases it within {@link LockWait#SELF_WAIT_NANOS}
+     * @throws IllegalStateException if this thread has called {@link #pin}, or has acquired the
+     *     lock and nobody releases it within {@link LockWait#SELF_WAIT_NANOS}
      */
     public void acquire() {
         requireNotPinned();
@@ -76,7 +79,10 @@ public final class WriterLock {
         }
     }
 
-    /** Takes the lock if it is free. The caller must release it without acquiring it again. */
+    /**
+     * Takes the lock if it is free. The caller must release it before it calls {@link #acquire},
+     * because this does not record the thread.
+     */
     public boolean tryAcquire() {
         return permit.tryAcquire();
     }
@@ -94,7 +100,7 @@ public final class WriterLock {
         isPinned = true;
     }
 
-    /** Throws if a wait for the lock could never end. */
+    /** Throws if this thread has pinned the lock, because its wait for the lock could never end. */
     public void requireNotPinned() {
         if (isMine() && isPinned) {
             throw new IllegalStateException(

@@ -15,6 +15,8 @@ import java.lang.foreign.MemorySegment;
  *
  * <p>A pgid is a page id. Key i is the first key that child i had when the branch was last written.
  * It is a lower bound for the child's keys, except that searches for smaller keys go to child 0.
+ *
+ * <p>The parameters {@code page} and {@code element} are byte offsets in the segment.
  */
 public final class BranchPage {
     public static final int ELEMENT_SIZE = 16;
@@ -53,18 +55,21 @@ public final class BranchPage {
      * or 0. The page must be validated.
      */
     public static int search(MemorySegment segment, long page, byte[] key, int keyLength) {
-        return search(segment, page, key, keyLength, -1);
+        return search(segment, page, key, keyLength, /* estimate= */ -1);
     }
 
     /**
-     * Like the method above, and faster if the estimate is good. The result does not depend on it.
+     * Finds the child to descend to, and is faster if the estimate is good. The result does not
+     * depend on the estimate.
      *
      * @param estimate the share of the page's keys that may be below the search key, from 0 to 1;
      *     negative if there is no estimate
      */
     public static int search(
             MemorySegment segment, long page, byte[] key, int keyLength, float estimate) {
-        int index = PageSearch.search(segment, page, POS, 1, key, keyLength, estimate);
+        int index = PageSearch.search(segment, page, POS, /* first= */ 1, key, keyLength, estimate);
+        // Without an equal key, the index is -(insertion point) - 1. Take the child before that
+        // point.
         return index >= 0 ? index : -index - 2;
     }
 }

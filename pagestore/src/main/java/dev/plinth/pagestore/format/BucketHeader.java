@@ -13,7 +13,8 @@ import java.lang.foreign.MemorySegment;
  *  +---------------+---------------+-----------------------------
  * </pre>
  *
- * <p>If the root is 0, the bucket is inline: a complete leaf page with id 0 follows the header.
+ * <p>If the root is 0, the bucket is inline: a complete leaf page with id 0 follows the header. The
+ * parameter {@code header} is the header's byte offset in the segment.
  */
 public final class BucketHeader {
     public static final int SIZE = 16;

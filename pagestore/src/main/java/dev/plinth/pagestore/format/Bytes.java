@@ -7,10 +7,10 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * Unaligned little-endian access, and the order of keys: unsigned bytes, with a prefix before the
- * longer key.
+ * Reads and compares the bytes of pages. It has the layouts for unaligned little-endian numbers,
+ * and defines the order of keys: as unsigned bytes, with a prefix before the longer key.
  *
- * <p>Compares eight bytes at a time, so most comparisons take a single step. The search key is
+ * <p>It compares eight bytes at a time, so most comparisons take a single step. The search key is
  * always an array and the stored key always in a segment. Because every call has this form, the JIT
  * compiler can keep the accesses monomorphic.
  */
@@ -37,12 +37,14 @@ public final class Bytes {
             return compareShort(segment, offset, length, key, keyLength);
         }
         int lastWord = common - Long.BYTES;
-        // The last word may overlap the one before. This form also keeps the compiler from
-        // preparing the loop for many iterations, which takes longer than the usual two or three.
+        // The last word may overlap the one before. The unusual form of this loop also keeps the
+        // JIT compiler from optimizing it for many iterations, whose setup takes longer than the
+        // usual two or three.
         for (int at = 0; ; at = Math.min(at + Long.BYTES, lastWord)) {
             long stored = segment.get(LONG_IN_KEY_ORDER, offset + at);
             long sought = (long) ARRAY_LONG_IN_KEY_ORDER.get(key, at);
             if (stored != sought) {
+                // Adding MIN_VALUE makes the comparison unsigned.
                 return stored + Long.MIN_VALUE < sought + Long.MIN_VALUE ? -1 : 1;
             }
             if (at == lastWord) {

@@ -4,15 +4,16 @@ import java.lang.foreign.MemorySegment;
 
 /**
  * The layout of the list of free pages in bbolt's format: a header, then ids of eight bytes each. A
- * count of 0xFFFF means that the real count did not fit: it is then in the first eight bytes, and
- * the ids follow.
+ * count of 0xFFFF means that the real count did not fit: it is then in the first eight bytes after
+ * the header, and the ids follow. Such a count is <em>escaped</em>. The parameter {@code page} is
+ * the page's byte offset in the segment.
  */
 public final class FreelistPage {
     private static final int ID_SIZE = 8;
 
     private FreelistPage() {}
 
-    /** Whether the real count is in the first eight bytes. */
+    /** Whether the count in this page is escaped. */
     public static boolean hasEscape(MemorySegment segment, long page) {
         return PageHeader.count(segment, page) == PageHeader.COUNT_MAX;
     }
@@ -29,7 +30,7 @@ public final class FreelistPage {
         return page + PageHeader.SIZE + (hasEscape(segment, page) ? ID_SIZE : 0);
     }
 
-    /** Whether this many ids need the first eight bytes for their count. */
+    /** Whether a list of this many ids needs an escaped count. */
     public static boolean isEscaped(long count) {
         return count >= PageHeader.COUNT_MAX;
     }

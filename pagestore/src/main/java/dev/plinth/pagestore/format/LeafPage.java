@@ -15,6 +15,8 @@ import java.lang.foreign.MemorySegment;
  * </pre>
  *
  * <p>If bit 0 of flags is set, the value is a bucket ({@link BucketHeader}).
+ *
+ * <p>The parameters {@code page} and {@code element} are byte offsets in the segment.
  */
 public final class LeafPage {
     public static final int ELEMENT_SIZE = 16;
@@ -65,21 +67,22 @@ public final class LeafPage {
     }
 
     /**
-     * Finds the first element whose key is equal to or greater than the search key. Returns {@code
-     * -(insertion point) - 1} if no key is equal. The page must be validated.
+     * Returns the index of the element with the search key, or {@code -(insertion point) - 1} if
+     * there is none. The page must be validated.
      */
     public static int search(MemorySegment segment, long page, byte[] key, int keyLength) {
-        return search(segment, page, key, keyLength, -1);
+        return search(segment, page, key, keyLength, /* estimate= */ -1);
     }
 
     /**
-     * Like the method above, and faster if the estimate is good. The result does not depend on it.
+     * Returns the index of the key, or {@code -(insertion point) - 1}, and is faster if the
+     * estimate is good. The result does not depend on the estimate.
      *
      * @param estimate the share of the page's keys that may be below the search key, from 0 to 1;
      *     negative if there is no estimate
      */
     public static int search(
             MemorySegment segment, long page, byte[] key, int keyLength, float estimate) {
-        return PageSearch.search(segment, page, POS, 0, key, keyLength, estimate);
+        return PageSearch.search(segment, page, POS, /* first= */ 0, key, keyLength, estimate);
     }
 }

@@ -14,10 +14,11 @@ import java.lang.foreign.MemorySegment;
  * </pre>
  *
  * <p>The checksum is FNV-1a over page bytes 16 to 71, so it does not cover the page header. The
- * rest of the page is zero, except for the two marks that {@code MetaMarks} may add.
+ * rest of the page is zero, except for two hashes of side files that {@code MetaMarks} may add. The
+ * parameter {@code page} of the methods is the page's byte offset in the segment.
  *
  * @param pageSize page size in bytes
- * @param flags have no meaning; kept as they are
+ * @param flags unused bits, which are kept as they are
  * @param root root page of the root bucket's tree
  * @param rootSequence the number that the format stores with each bucket; 0 in practice
  * @param freelist first page of the stored free list, or {@link #NO_FREELIST}
@@ -41,8 +42,8 @@ public record Meta(
     /** Size of the page header and the meta structure. */
     public static final int SIZE = 80;
 
-    private static final int STRUCT = PageHeader.SIZE;
-    private static final int CHECKSUMMED = 56;
+    private static final int STRUCT_OFFSET = PageHeader.SIZE;
+    private static final int CHECKSUMMED_BYTES = 56;
 
     /** The result of validating a meta page, with bbolt's texts. */
     public enum Validity {
@@ -96,7 +97,7 @@ public record Meta(
     }
 
     public static int magic(MemorySegment segment, long page) {
-        return segment.get(Bytes.INT, page + STRUCT);
+        return segment.get(Bytes.INT, page + STRUCT_OFFSET);
     }
 
     public static int version(MemorySegment segment, long page) {
@@ -108,17 +109,19 @@ public record Meta(
     }
 
     public static long computedChecksum(MemorySegment segment, long page) {
-        return Fnv1a.hash(segment, page + STRUCT, CHECKSUMMED);
+        return Fnv1a.hash(segment, page + STRUCT_OFFSET, CHECKSUMMED_BYTES);
     }
 
-    /** The page where this transaction's meta page belongs. */
+    /**
+     * The page where this transaction's meta page belongs: 0 for an even id, and 1 for an odd one.
+     */
     public long pageId() {
         return Long.remainderUnsigned(txid, 2);
     }
 
     /** Writes header and structure to a page that must be all zeros. */
     public void write(MemorySegment segment, long page, long pageId) {
-        PageHeader.write(segment, page, pageId, PageHeader.META, 0, 0);
+        PageHeader.write(segment, page, pageId, PageHeader.META, /* count= */ 0, /* overflow= */ 0);
         writeStructure(segment, page);
     }
 

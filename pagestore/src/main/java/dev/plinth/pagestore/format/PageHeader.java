@@ -6,8 +6,9 @@ import java.util.Locale;
 
 /**
  * The layout of a page header in bbolt's format. A run is a page with the overflow pages that
- * continue it. Only the first page of a run has one; the following pages contain raw data, and free
- * pages keep their old content.
+ * continue it. Only the first page of a run has a header; the following pages contain raw data, and
+ * free pages keep their old content. The parameter {@code page} is the page's byte offset in the
+ * segment.
  *
  * <pre>
  *   0               8       10      12              16
@@ -17,7 +18,7 @@ import java.util.Locale;
  * </pre>
  *
  * <ul>
- *   <li>id: the page's own number; 0 in an inline bucket
+ *   <li>id: the page's own number; 0 in a bucket that is stored inside its parent's page
  *   <li>flags: exactly one of {@link #BRANCH}, {@link #LEAF}, {@link #META}, {@link #FREELIST}
  *   <li>count: number of elements, unsigned
  *   <li>overflow: number of following pages that belong to this one, unsigned

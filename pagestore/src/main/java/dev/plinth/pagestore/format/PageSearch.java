@@ -5,10 +5,10 @@ import java.lang.foreign.MemorySegment;
 /**
  * Searches the sorted elements of a branch or a leaf.
  *
- * <p>In a large tree, nearly every comparison in the lower levels waits for the memory. So a search
- * can start at an estimate of the key's position, and move away from it in growing steps until it
- * has passed the key. From then on, or without an estimate, it is a binary search. The estimate
- * only affects the speed: the worst one costs about four comparisons more than none.
+ * <p>In a large tree, nearly every comparison in the lower levels misses the CPU caches. So a
+ * search can start at an estimate of the key's position, and move away from it in growing steps
+ * until it has passed the key. From then on, or without an estimate, it is a binary search. The
+ * estimate only affects the speed: the worst one costs about four comparisons more than none.
  */
 final class PageSearch {
     /** No page has this many elements, so with this step every probe is in the middle. */
@@ -19,8 +19,8 @@ final class PageSearch {
     /**
      * Returns the index of the key, or {@code -(insertion point) - 1}.
      *
-     * @param posField the offset within an element of the key's position, which the key's size
-     *     follows
+     * @param page the page's byte offset in the segment
+     * @param posField where in an element the key's position is stored. The key's size follows it
      * @param first the index of the first element to look at
      * @param estimate the share of the page's keys that may be below the key, or a negative number
      */
@@ -41,10 +41,13 @@ final class PageSearch {
                         ? (low + high) >> 1
                         : Math.max(low, Math.min(high, (int) (estimate * count + 0.5f)));
         while (low <= high) {
+            // The elements of branches have the same size as those of leaves.
             long element = LeafPage.element(page, probe);
             long posAndSize = segment.get(Bytes.LONG, element + posField);
-            long stored = element + (posAndSize & 0xFFFF_FFFFL);
-            int order = Bytes.compare(segment, stored, (int) (posAndSize >>> 32), key, keyLength);
+            long storedKeyOffset = element + (posAndSize & 0xFFFF_FFFFL);
+            int order =
+                    Bytes.compare(
+                            segment, storedKeyOffset, (int) (posAndSize >>> 32), key, keyLength);
             if (order < 0) {
                 low = probe + 1;
                 probe = Math.min(probe + step, (low + high) >> 1);

@@ -1,8 +1,9 @@
 package dev.plinth.pagestore.freelist;
 
 /**
- * A list of free pages that allocates the lowest run that is long enough. It makes exactly the same
- * choices as bbolt's array freelist, so the same operations produce the same file.
+ * A list of free pages that allocates the lowest run of adjacent pages that is long enough. Page 0
+ * is never free, so 0 means "none". It makes exactly the same choices as bbolt's array freelist, so
+ * the same operations produce the same file.
  */
 public final class ArrayFreelist extends Freelist {
     /** No page before this one is free. */
@@ -15,7 +16,7 @@ public final class ArrayFreelist extends Freelist {
         }
         lowest = free().next(lowest);
         long first = free().findRun(lowest, pages);
-        return first == 0 ? 0 : taken(first, pages);
+        return first == 0 ? 0 : removeFromFree(first, pages);
     }
 
     @Override
@@ -31,9 +32,12 @@ public final class ArrayFreelist extends Freelist {
         return first != 0 && first + pages <= end;
     }
 
-    /** Keeps the pages of one more transaction than necessary, like bbolt. */
+    /**
+     * Like bbolt, this list waits one transaction longer than necessary before it reuses freed
+     * pages.
+     */
     @Override
-    int slack() {
+    int extraPendingTransactions() {
         return 1;
     }
 }

@@ -46,7 +46,8 @@ public final class BitmapFreelist extends Freelist {
     private static final long FREE_PER_NEEDED_PAGE = 16;
 
     /**
-     * A tolerance of twice {@link #PAGES_PER_PIECE}, because two additional writes do not matter.
+     * A number of pages that is too small to matter in the rules for growth and for the stored
+     * list. It is twice {@link #PAGES_PER_PIECE}, and so allows two additional writes.
      */
     private static final long SLACK_PAGES = 16;
 
@@ -78,7 +79,7 @@ public final class BitmapFreelist extends Freelist {
     private long cursor = 2;
 
     /** There is no free run of this many pages, apart from the reserved ones. */
-    private long absentRun = 1;
+    private long absentRunPages = 1;
 
     /** Whether the current commit extends the file. */
     private boolean growing;
@@ -86,10 +87,16 @@ public final class BitmapFreelist extends Freelist {
     /** Whether the current commit skips free pages that have no free neighbour. */
     private boolean avoidsSinglePages;
 
-    /** Whether a node has ever needed several pages. Single pages must not use up the runs then. */
+    /**
+     * Whether any allocation has needed several pages. If so, commits no longer skip single free
+     * pages, because that would use up the runs.
+     */
     private boolean needsRuns;
 
-    /** Null until the list is first written, and after a rollback. */
+    /**
+     * The content of the stored list. It is null until the list is first written, and whenever it
+     * must be rebuilt.
+     */
     private @Nullable ListedPages listed;
 
     /** Whether the set of pages has changed since the last commit. */
@@ -108,7 +115,7 @@ public final class BitmapFreelist extends Freelist {
         }
 
         /** Marks all pages of the run as outdated. */
-        void nothingKnown() {
+        void markAllStale() {
             stale.clear();
             stale.set(0, Math.toIntExact(length()));
         }
@@ -137,6 +144,7 @@ public final class BitmapFreelist extends Freelist {
 
     /** How many separate runs a commit would use if it took the next free pages. */
     private long piecesFor(long pages) {
+        // Pages that the free ones cannot cover extend the file, as one piece.
         long pieces = pages > freeCount() ? 1 : 0;
         long rest = Math.min(pages, freeCount());
         long start = free().next(cursor);
@@ -170,12 +178,12 @@ public final class BitmapFreelist extends Freelist {
     }
 
     private long takeNext(long pages) {
-        if (growing || pages > freeCount() || pages >= absentRun) {
+        if (growing || pages > freeCount() || pages >= absentRunPages) {
             return 0;
         }
         long first = 0;
         if (pages == 1 && avoidsSinglePages && !free().contains(cursor)) {
-            first = nextRun(2);
+            first = nextRun(/* pages= */ 2);
         }
         if (first == 0) {
             first = nextRun(pages);
@@ -184,17 +192,17 @@ public final class BitmapFreelist extends Freelist {
             return 0;
         }
         cursor = first + pages;
-        return taken(first, pages);
+        return removeFromFree(first, pages);
     }
 
     /** The next run of this length from the cursor on, or else from the start; 0 if none exists. */
     private long nextRun(long pages) {
         long first = search(cursor, pages);
         if (first == 0 && cursor > 2) {
-            first = search(2, pages);
+            first = search(/* from= */ 2, pages);
         }
         if (first == 0) {
-            absentRun = Math.min(absentRun, pages);
+            absentRunPages = Math.min(absentRunPages, pages);
         }
         return first;
     }
@@ -218,7 +226,7 @@ public final class BitmapFreelist extends Freelist {
     long takeForList(long pages) {
         for (ListRun run : listRuns) {
             if (run.length() == pages && isFree(run)) {
-                return taken(run.first, pages);
+                return removeFromFree(run.first, pages);
             }
         }
         return takeNext(pages);
@@ -233,7 +241,7 @@ public final class BitmapFreelist extends Freelist {
         if (run.first != first || run.length() != pages) {
             run.first = first;
             run.end = first + pages;
-            run.nothingKnown();
+            run.markAllStale();
         }
         listRuns[0] = run == newer ? older : newer;
         listRuns[1] = run;
@@ -283,17 +291,17 @@ public final class BitmapFreelist extends Freelist {
             super.writeList(first, pages, pageSize, target);
             return;
         }
-        ListedPages slots = settledList(pageSize);
+        ListedPages slots = updateStoredList(pageSize);
         if (piecesOf(run.stale) > LIST_PIECES_MAX) {
-            slots = orderedList(pageSize);
+            slots = rebuildStoredList(pageSize);
         }
-        run.stale.set(0); // contains the count and the id of the run
+        run.stale.set(0); // always write the first page, whose header has the count and the page id
         for (int start = 0; start >= 0; ) {
             int end = pieceEnd(run.stale, start);
             MemorySegment piece = target.piece(first + start, end - start);
             slots.copyTo(piece, start);
             if (start == 0) {
-                FreelistPage.writeHeader(piece, 0, first, pages - 1, slots.size());
+                FreelistPage.writeHeader(piece, 0, first, /* overflow= */ pages - 1, slots.size());
             }
             start = run.stale.nextSetBit(end);
         }
@@ -303,14 +311,15 @@ public final class BitmapFreelist extends Freelist {
      * Applies this commit's changes to the stored list, and marks the changed pages as outdated in
      * both runs.
      */
-    private ListedPages settledList(int pageSize) {
+    private ListedPages updateStoredList(int pageSize) {
         ListedPages slots = listed;
         if (slots == null) {
-            return orderedList(pageSize);
+            return rebuildStoredList(pageSize);
         }
         BitSet changed = new BitSet();
         // This commit takes one of the reserved runs, so that its pages leave the list, and frees
-        // the other one. If their pages swap slots, they always change the same part of the list.
+        // the other one. If their pages swap places in the list, they always change the same part
+        // of the list.
         slots.settle(page -> endOfListRunWithin(page, page + 1) != 0, changed);
         for (ListRun run : listRuns) {
             run.stale.or(changed); // may include pages that this run does not have
@@ -320,10 +329,10 @@ public final class BitmapFreelist extends Freelist {
     }
 
     /** Rebuilds the stored list in ascending order, and marks both runs as wholly outdated. */
-    private ListedPages orderedList(int pageSize) {
+    private ListedPages rebuildStoredList(int pageSize) {
         ListedPages slots = new ListedPages(freeOrPending(), pageSize);
         for (ListRun run : listRuns) {
-            run.nothingKnown();
+            run.markAllStale();
         }
         listed = slots;
         return slots;
@@ -355,16 +364,16 @@ public final class BitmapFreelist extends Freelist {
      * Finds the first run of this length that begins at or after {@code from}; 0 if there is none.
      */
     private long search(long from, long pages) {
-        if (pages >= absentRun) {
+        if (pages >= absentRunPages) {
             return 0;
         }
         long start = free().findRun(from, pages);
         while (start != 0) {
-            long behind = endOfListRunWithin(start, start + pages);
-            if (behind == 0) {
+            long reservedEnd = endOfListRunWithin(start, start + pages);
+            if (reservedEnd == 0) {
                 return start;
             }
-            start = free().findRun(behind, pages);
+            start = free().findRun(reservedEnd, pages);
         }
         return 0;
     }
@@ -381,24 +390,28 @@ public final class BitmapFreelist extends Freelist {
 
     @Override
     void becameFree(long[] pages) {
-        // Each freed page may have created a run of a length that was missing.
-        long measured = 0;
+        // Each freed page may have created a run of a length that was missing. Measure each run
+        // once.
+        long measuredEnd = 0;
         for (long page : pages) {
-            if (page >= measured) {
+            if (page >= measuredEnd) {
                 long start = free().runStart(page);
-                measured = free().nextAbsent(page, Long.MAX_VALUE);
-                absentRun = Math.max(absentRun, measured - start + 1);
+                measuredEnd = free().nextAbsent(page, Long.MAX_VALUE);
+                absentRunPages = Math.max(absentRunPages, measuredEnd - start + 1);
             }
         }
     }
 
     @Override
     public boolean hasRunBelow(long end, long pages) {
-        long first = search(2, pages);
+        long first = search(/* from= */ 2, pages);
         return first != 0 && first + pages <= end;
     }
 
-    /** Also gives up the runs reserved for the stored list, which may be at the end of the file. */
+    /**
+     * Makes allocations use the lowest pages, and gives up the runs reserved for the stored list,
+     * which may be at the end of the file.
+     */
     @Override
     public void preferLowest() {
         cursor = 2;
@@ -412,7 +425,7 @@ public final class BitmapFreelist extends Freelist {
     }
 
     @Override
-    int slack() {
+    int extraPendingTransactions() {
         return 0;
     }
 }

@@ -13,8 +13,9 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 
 /**
- * Finds the free pages of a state. Either the file has a stored list, or a walk over all trees
- * finds the pages that nothing points to. The walk needs one bit per page of the file.
+ * Finds the free pages of one committed state of the database. Either the file has a stored list,
+ * or a walk over all trees finds the pages that nothing points to. The walk needs one bit per page
+ * of the file. Pages 0 and 1 are the meta pages, and are never free.
  */
 public final class FreePages {
     private final Pages pages;
@@ -35,7 +36,10 @@ public final class FreePages {
                 : unreachable(meta, pages);
     }
 
-    /** Like {@link #of}, but skips entries that cannot be right, for reading damaged files. */
+    /**
+     * Returns the free pages in ascending order, and skips duplicates and impossible ids instead of
+     * throwing. This is for reading damaged files.
+     */
     public static long[] plausible(Meta meta, Pages pages) {
         return Arrays.stream(forCheck(meta, pages))
                 .filter(page -> page >= 2 && page < meta.highWaterMark())
@@ -44,8 +48,8 @@ public final class FreePages {
     }
 
     /**
-     * Like {@link #of}, but returns the stored list with all its errors, including duplicates;
-     * ascending.
+     * Returns the free pages in ascending order, for the consistency check. A stored list keeps all
+     * its errors, including duplicates.
      */
     public static long[] forCheck(Meta meta, Pages pages) {
         if (!meta.isFreelistPersisted()) {
@@ -107,7 +111,7 @@ public final class FreePages {
             throw pages.corrupted(pages.readableEnd(), "page beyond the end of the file");
         }
         FreePages walk = new FreePages(pages);
-        walk.tree(meta.root(), 0);
+        walk.markTree(meta.root(), /* depth= */ 0);
         long total = meta.highWaterMark() - 2 - walk.reachedCount;
         long[] free = new long[Math.toIntExact(total)];
         int at = 0;
@@ -123,7 +127,7 @@ public final class FreePages {
         return (reached[(int) (page >>> 6)] & 1L << page) != 0;
     }
 
-    private void tree(long page, int depth) {
+    private void markTree(long page, int depth) {
         long offset = pages.locate(page);
         if (depth > Pages.PATH_MAX) {
             throw pages.corrupted(page, "tree too deep: its pages form a cycle");
@@ -134,23 +138,23 @@ public final class FreePages {
             for (int i = 0; i < count; i++) {
                 long element = LeafPage.element(offset, i);
                 if (LeafPage.isBucket(map, element)) {
-                    bucket(page, element, depth);
+                    markNestedBucket(page, element, depth);
                 }
             }
         } else {
             for (int i = 0; i < count; i++) {
-                tree(BranchPage.child(map, BranchPage.element(offset, i)), depth + 1);
+                markTree(BranchPage.child(map, BranchPage.element(offset, i)), depth + 1);
             }
         }
     }
 
-    private void bucket(long page, long element, int depth) {
+    private void markNestedBucket(long page, long element, int depth) {
         if (LeafPage.valueSize(map, element) < BucketHeader.SIZE) {
             throw pages.corrupted(page, "bucket value is shorter than its header");
         }
         long root = BucketHeader.root(map, LeafPage.valueOffset(map, element));
         if (root != 0) { // otherwise, the bucket is stored in this page
-            tree(root, depth + 1);
+            markTree(root, depth + 1);
         }
     }
 

@@ -22,16 +22,22 @@ import java.util.TreeMap;
  * <p>Subclasses choose among the free pages. Owned by the writer.
  */
 public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
-    /** Below this size, it is not worth looking for outdated records. */
+    /** Below this size, it is not worth removing outdated entries from {@link #allocatedBy}. */
     private static final int PRUNE_SIZE_MIN = 4096;
 
+    /** The pending pages, by the id of the transaction that has freed them. */
     private final TreeMap<Long, Pending> pending = new TreeMap<>();
+
+    /**
+     * For the first page of a run, the id of the transaction that has allocated it; 0 if unknown.
+     */
     private final LongLongMap allocatedBy = new LongLongMap();
+
     private final PageSet freeOrPending = new PageSet();
     private final PageSet free = new PageSet();
     private long freeCount;
     private long pendingCount;
-    private int prunedSize = PRUNE_SIZE_MIN;
+    private int nextPruneSize = PRUNE_SIZE_MIN;
 
     /** Pages freed by one transaction, with the transactions that had allocated them. */
     private static final class Pending {
@@ -39,7 +45,8 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         final LongList allocatedBy = new LongList();
 
         /**
-         * Start of the last range that was released; a search from there would find nothing new.
+         * The {@code begin} of the last {@link Freelist#releaseRange} that has looked at these
+         * pages. Another one with the same begin would find nothing new.
          */
         long lastReleaseBegin = -1;
     }
@@ -59,7 +66,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     abstract long take(long pages);
 
     /** Removes a run from the free pages, and returns its first page. */
-    final long taken(long first, long pages) {
+    final long removeFromFree(long first, long pages) {
         for (long page = first; page < first + pages; page++) {
             free.remove(page);
         }
@@ -82,7 +89,10 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     /** Whether there is a free run of this length that ends at or before a page. */
     public abstract boolean hasRunBelow(long end, long pages);
 
-    /** Makes the following allocations use the lowest pages. */
+    /**
+     * Makes the following allocations use the lowest pages. The default does nothing, which suits a
+     * list that always uses them.
+     */
     public void preferLowest() {}
 
     /**
@@ -126,7 +136,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         for (long page = newEnd; page < end; page++) {
             unlist(page);
         }
-        return taken(newEnd, end - newEnd);
+        return removeFromFree(newEnd, end - newEnd);
     }
 
     /** The free pages, in ascending order. */
@@ -160,7 +170,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         }
     }
 
-    /** Like {@link #load}, but skips pages that are pending. */
+    /** Replaces the free pages as {@link #load} does, but skips pages that are pending. */
     public final void reload(long[] pages) {
         PageSet held = new PageSet();
         for (Pending entry : pending.values()) {
@@ -177,15 +187,15 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      * @return the first page, or 0 if the file has to grow
      */
     public final long allocate(long txid, long pages) {
-        return pages == 0 ? 0 : allocated(txid, take(pages), pages);
+        return pages == 0 ? 0 : recordAllocation(txid, take(pages), pages);
     }
 
-    /** Like {@link #allocate}, but for the stored list itself. */
+    /** Allocates the run for the stored list. Returns 0 if the file has to grow. */
     public final long allocateForList(long txid, long pages) {
-        return allocated(txid, takeForList(pages), pages);
+        return recordAllocation(txid, takeForList(pages), pages);
     }
 
-    private long allocated(long txid, long first, long pages) {
+    private long recordAllocation(long txid, long first, long pages) {
         if (first == 0) {
             return 0;
         }
@@ -204,7 +214,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         allocatedBy.put(first, txid);
     }
 
-    /** Returns a run from {@link #allocate}, after the transaction failed. */
+    /** Makes a run from {@link #allocate} free again, after its transaction has failed. */
     public final void giveBack(long first, long pages) {
         allocatedBy.remove(first);
         long[] run = new long[Math.toIntExact(pages)];
@@ -223,15 +233,15 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
             throw new IllegalStateException("cannot free page 0 or 1: " + first);
         }
         Pending entry = pending.computeIfAbsent(txid, _ -> new Pending());
-        long allocated = allocatedBy.remove(first);
-        Check.that(allocated != txid, "page %d was allocated by the same transaction", first);
+        long allocatingTxid = allocatedBy.remove(first);
+        Check.that(allocatingTxid != txid, "page %d was allocated by the same transaction", first);
         for (long page = first; page < first + pages; page++) {
             if (!freeOrPending.add(page)) {
                 throw new IllegalStateException("page " + page + " already freed");
             }
             listed(page);
             entry.pages.add(page);
-            entry.allocatedBy.add(allocated);
+            entry.allocatedBy.add(allocatingTxid);
         }
         pendingCount += pages;
     }
@@ -253,7 +263,9 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     /** Confirms that the list last written belongs to a committed state. */
     public void listCommitted() {}
 
-    /** Undoes the frees of a transaction. Does not return what it allocated. */
+    /**
+     * Undoes the frees of a transaction. The caller must {@link #giveBack} what it has allocated.
+     */
     public final void rollback(long txid) {
         listRolledBack();
         Pending entry = pending.remove(txid);
@@ -261,9 +273,9 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
             for (int i = 0; i < entry.pages.size(); i++) {
                 long page = entry.pages.get(i);
                 freeOrPending.remove(page);
-                long allocated = entry.allocatedBy.get(i);
-                if (allocated != 0) {
-                    allocatedBy.put(page, allocated);
+                long allocatingTxid = entry.allocatedBy.get(i);
+                if (allocatingTxid != 0) {
+                    allocatedBy.put(page, allocatingTxid);
                 }
             }
             pendingCount -= entry.pages.size();
@@ -278,13 +290,14 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
      */
     public final void releasePending(long[] snapshots) {
         if (snapshots.length == 0) {
-            release(Long.MAX_VALUE);
+            releaseUpTo(Long.MAX_VALUE);
             prune(Long.MAX_VALUE);
             return;
         }
         long begin = snapshots[0];
         if (begin > 0) {
-            release(begin - slack()); // freed before the oldest reader's state
+            releaseUpTo(
+                    begin - extraPendingTransactions()); // freed before the oldest reader's state
         }
         prune(begin);
         // No reader can see a page that was both allocated and freed between two snapshots.
@@ -296,10 +309,14 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         releaseRange(begin, Long.MAX_VALUE);
     }
 
-    /** 1 to keep one transaction more than necessary, like bbolt; otherwise 0. */
-    abstract int slack();
+    /**
+     * Returns 1 to keep the pages that one more transaction has freed pending, as bbolt does;
+     * otherwise 0.
+     */
+    abstract int extraPendingTransactions();
 
-    private void release(long txidMax) {
+    /** Makes the pages free that the transactions up to this id have freed. */
+    private void releaseUpTo(long txidMax) {
         var released = pending.headMap(txidMax, true);
         if (released.isEmpty()) {
             return;
@@ -314,6 +331,9 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         makeFree(pages);
     }
 
+    /**
+     * Makes the pages free that were both allocated and freed by the transactions in this range.
+     */
     private void releaseRange(long begin, long end) {
         if (begin > end) {
             return;
@@ -327,12 +347,12 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
             }
             int kept = 0;
             for (int i = 0; i < entry.pages.size(); i++) {
-                long allocated = entry.allocatedBy.get(i);
-                if (allocated >= begin && allocated <= end) {
+                long allocatingTxid = entry.allocatedBy.get(i);
+                if (allocatingTxid >= begin && allocatingTxid <= end) {
                     released.add(entry.pages.get(i));
                 } else {
                     entry.pages.set(kept, entry.pages.get(i));
-                    entry.allocatedBy.set(kept, allocated);
+                    entry.allocatedBy.set(kept, allocatingTxid);
                     kept++;
                 }
             }
@@ -355,11 +375,11 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
         }
     }
 
-    /** We only need to know who allocated a page if that happened after the oldest snapshot. */
+    /** Forgets who allocated the pages before the oldest snapshot, which no longer matters. */
     private void prune(long oldestSnapshot) {
-        if (allocatedBy.size() > prunedSize) {
+        if (allocatedBy.size() > nextPruneSize) {
             allocatedBy.removeValuesBelow(oldestSnapshot);
-            prunedSize = Math.max(PRUNE_SIZE_MIN, allocatedBy.size() * 2);
+            nextPruneSize = Math.max(PRUNE_SIZE_MIN, allocatedBy.size() * 2);
         }
     }
 
@@ -386,7 +406,7 @@ public abstract sealed class Freelist permits ArrayFreelist, BitmapFreelist {
     public void writeList(long first, long pages, int pageSize, RunPieces target) {
         MemorySegment run = target.piece(first, pages);
         long count = freeCount() + pendingCount;
-        FreelistPage.writeHeader(run, 0, first, pages - 1, count);
+        FreelistPage.writeHeader(run, 0, first, /* overflow= */ pages - 1, count);
         long ids = FreelistPage.idsStart(count);
         long written = freeOrPending.copyTo(run, ids);
         Check.that(written == count, "the freelist has %d pages instead of %d", written, count);

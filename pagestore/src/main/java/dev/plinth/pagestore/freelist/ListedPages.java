@@ -23,6 +23,7 @@ final class ListedPages {
 
     private final int longsPerPage;
 
+    /** For each slot, the id of its free page. */
     private long[] ids;
 
     private int size;
@@ -44,6 +45,7 @@ final class ListedPages {
         }
     }
 
+    /** Notes a page that joins the list at the next {@link #settle}. */
     void add(long page) {
         added.add(page);
     }
@@ -59,24 +61,25 @@ final class ListedPages {
     /**
      * Assigns slots to the pages added since the last call, and frees those of removed pages.
      *
-     * @param together pages that should take each other's slots: those of the two runs that contain
-     *     the list in turn. Each commit adds one of them and removes the other
+     * @param together pages that should take each other's slots: those of the two places in the
+     *     file that store the list in turn. Each commit frees one place and takes the other
      * @param changed receives the pages of the list whose content has changed
      */
     void settle(LongPredicate together, BitSet changed) {
         int oldSize = size;
-        long[] coming = ordered(added, together);
-        long[] going = ordered(removed, together);
-        int both = Math.min(coming.length, going.length);
-        for (int i = 0; i < both; i++) {
+        long[] coming = matchingFirst(added, together);
+        long[] going = matchingFirst(removed, together);
+        int replaced = Math.min(coming.length, going.length);
+        for (int i = 0; i < replaced; i++) {
             put(coming[i], takeSlot(going[i]), changed);
         }
-        for (int i = both; i < coming.length; i++) {
+        for (int i = replaced; i < coming.length; i++) {
             append(coming[i], changed);
         }
-        if (both < going.length) {
-            close(Arrays.copyOfRange(going, both, going.length), changed);
+        if (replaced < going.length) {
+            fillHoles(Arrays.copyOfRange(going, replaced, going.length), changed);
         }
+        // A long list stores its count before the ids. If that changes, all ids move by one slot.
         if (FreelistPage.isEscaped(oldSize) != FreelistPage.isEscaped(size)) {
             changed.set(0, pageOf(Math.max(oldSize, size)) + 1);
         }
@@ -84,7 +87,7 @@ final class ListedPages {
         removed.truncate(0);
     }
 
-    private static long[] ordered(LongList pages, LongPredicate first) {
+    private static long[] matchingFirst(LongList pages, LongPredicate first) {
         long[] all = pages.toArray();
         long[] ordered = new long[all.length];
         int at = 0;
@@ -101,6 +104,7 @@ final class ListedPages {
         return ordered;
     }
 
+    /** Removes a page from {@link #slots}, and returns the slot that it had. */
     private int takeSlot(long page) {
         int slot = slots[(int) page] - 1;
         Check.that(slot >= 0 && ids[slot] == page, "page %d is not listed", page);
@@ -126,7 +130,7 @@ final class ListedPages {
     }
 
     /** Fills the slots of removed pages with pages from the end of the list. */
-    private void close(long[] going, BitSet changed) {
+    private void fillHoles(long[] going, BitSet changed) {
         int[] holes = new int[going.length];
         for (int i = 0; i < going.length; i++) {
             holes[i] = takeSlot(going[i]);
@@ -147,6 +151,7 @@ final class ListedPages {
         size = newSize;
     }
 
+    /** Which page of the stored list contains a slot, counted from 0. */
     private int pageOf(int slot) {
         return (slot + FreelistPage.idsStart(size) / Long.BYTES) / longsPerPage;
     }

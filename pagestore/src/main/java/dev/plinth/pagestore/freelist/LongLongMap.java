@@ -32,6 +32,7 @@ final class LongLongMap {
         values[slot] = value;
     }
 
+    /** Removes a key. Returns its value, or 0 if it had none. */
     long remove(long key) {
         int slot = find(key);
         if (keys[slot] == 0) {
@@ -43,7 +44,10 @@ final class LongLongMap {
         return value;
     }
 
-    /** Moves later entries of the probe sequence up, because a search stops at an empty slot. */
+    /**
+     * Moves later entries of the probe sequence into the gap, because a search stops at an empty
+     * slot.
+     */
     private void closeGap(int gap) {
         int mask = keys.length - 1;
         int empty = gap;
@@ -84,6 +88,7 @@ final class LongLongMap {
         }
     }
 
+    /** Removes all entries that have this value. */
     void removeValue(long value) {
         long[] found = new long[size];
         int count = 0;
@@ -111,6 +116,7 @@ final class LongLongMap {
         }
     }
 
+    /** The slot with the key, or else the empty slot where it belongs. */
     private int find(long key) {
         int mask = keys.length - 1;
         int slot = home(key);
@@ -120,6 +126,7 @@ final class LongLongMap {
         return slot;
     }
 
+    /** The slot where the search for a key starts, by Fibonacci hashing. */
     private int home(long key) {
         long mixed = key * 0x9E3779B97F4A7C15L;
         return (int) (mixed >>> 32) & (keys.length - 1);

@@ -9,6 +9,10 @@ import java.util.Arrays;
  * A set of page ids, stored as a growing bitmap with one bit per page of the file. Searches examine
  * 64 pages at a time. Searching the whole bitmap of a 4 GiB file with pages of 4 KiB takes about
  * ten microseconds, however fragmented it is.
+ *
+ * <p>A <em>run</em> is a number of adjacent pages. Page 0 is never a member, so a result of 0 means
+ * "none". Java's shifts of a long use only the distance modulo 64, so {@code 1L << page} is the
+ * page's bit within its word.
  */
 final class PageSet {
     private long[] words = new long[16];
@@ -93,20 +97,20 @@ final class PageSet {
      */
     long findRun(long from, long pages) {
         Check.that(pages > 0, "a run of %d pages", pages);
-        long open = 0; // number of members directly before the current word
+        long runBefore = 0; // number of members directly before the current word
         int first = (int) (from >>> 6);
         for (int i = first; i < words.length; i++) {
             long word = i == first ? words[i] & -1L << from : words[i];
             if (word == 0) {
-                open = 0;
+                runBefore = 0;
                 continue;
             }
-            long head = Long.numberOfTrailingZeros(~word);
-            if (open + head >= pages) {
-                return ((long) i << 6) - open;
+            long lowMembers = Long.numberOfTrailingZeros(~word);
+            if (runBefore + lowMembers >= pages) {
+                return ((long) i << 6) - runBefore;
             }
-            if (head == 64) {
-                open += 64;
+            if (lowMembers == 64) {
+                runBefore += 64;
                 continue;
             }
             if (pages < 64) {
@@ -115,7 +119,7 @@ final class PageSet {
                     return ((long) i << 6) + Long.numberOfTrailingZeros(starts);
                 }
             }
-            open = Long.numberOfLeadingZeros(~word);
+            runBefore = Long.numberOfLeadingZeros(~word);
         }
         return 0;
     }

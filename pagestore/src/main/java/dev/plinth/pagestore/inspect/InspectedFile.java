@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Gives the offline tools access to the newest valid state of a database file, under a shared lock.
- * Never writes. One thread.
+ * It never writes, and is not thread-safe.
  *
  * <p>If a writer has locked the file, opening waits as the given {@link LockWait} says.
  */
@@ -39,6 +39,7 @@ public final class InspectedFile implements AutoCloseable {
     private InspectedFile(PageFile pageFile) throws IOException {
         this.pageFile = pageFile;
         this.meta = pageFile.readMetas().active(pageFile.path());
+        // The file remembers with one bit per page which pages have passed validation.
         pageFile.checked().ensureCapacity(pageFile.fileBytes() / pageFile.pageSize());
         this.pages = pageFile.pages(meta.highWaterMark());
     }
@@ -92,8 +93,8 @@ public final class InspectedFile implements AutoCloseable {
     }
 
     /**
-     * The free pages in ascending order: the stored list with any duplicates or, if there is none,
-     * the pages that nothing points to.
+     * Returns the free pages in ascending order. If the file stores a list of them, this is that
+     * list, including any duplicates. Otherwise, these are the pages that nothing points to.
      */
     public long[] freePages() {
         return loadedFreePages().clone();
@@ -117,17 +118,23 @@ public final class InspectedFile implements AutoCloseable {
      */
     public void check(CheckOptions options, Consumer<Finding> findings) {
         long[] free = loadedFreePages();
-        // Load the checksums only now. Before, the other methods can still show a damaged page.
+        // The checksums are not loaded earlier, so that until now the other methods can show
+        // damaged pages.
         try {
-            pageFile.savedSums().load(false);
+            pageFile.savedSums().load(/* isWritable= */ false);
         } catch (IOException e) {
             throw new DatabaseException.Failed(path(), "read", e);
         }
+        // Forget which pages have passed validation, so that they are compared with their checksums
+        // too.
         pageFile.checked().clear();
         new ConsistencyChecker(pages, meta, free, options, findings).run();
     }
 
-    /** Calls {@code rows} for each row of the page table, in order of ids. */
+    /**
+     * Passes a description of each page to {@code rows}, in order of ids. Overflow pages are
+     * skipped, because they belong to the page before them.
+     */
     public void forEachPage(Consumer<PageInfo> rows) {
         long page = 0;
         while (Long.compareUnsigned(page, meta.highWaterMark()) < 0) {
@@ -147,7 +154,7 @@ public final class InspectedFile implements AutoCloseable {
             throw pages.corrupted(page, "page beyond the end of the file");
         }
         if (Arrays.binarySearch(loadedFreePages(), page) >= 0) {
-            return new PageInfo(page, "free", 0, 0);
+            return new PageInfo(page, "free", /* count= */ 0, /* overflow= */ 0);
         }
         MemorySegment map = pages.map();
         long offset = page * pages.pageSize();

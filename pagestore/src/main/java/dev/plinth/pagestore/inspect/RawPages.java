@@ -15,9 +15,9 @@ import java.nio.file.Path;
 
 /**
  * Gives the repair and dump tools direct access to the pages of a bbolt file, without a lock and
- * without interpreting states or trees. Use it only for files that no one else has open. Page size
- * and high water mark come from meta page 0, even if that is outdated or has a wrong checksum. One
- * thread.
+ * without following the trees. Use it only for files that no one else has open. The page size and
+ * the high water mark (the number of pages) come from meta page 0, even if that is outdated or has
+ * a wrong checksum. Not thread-safe.
  *
  * <p>The exceptions' reasons are bbolt's texts.
  */
@@ -41,10 +41,11 @@ public final class RawPages implements AutoCloseable {
             MemorySegment first = arena.allocate(META_READ_BYTES, Long.BYTES);
             long read = file.pread(first, 0);
             if (read < META_READ_BYTES) {
-                throw new Corrupted(path, 0, read == 0 ? "EOF" : "unexpected EOF");
+                throw new Corrupted(path, /* page= */ 0, read == 0 ? "EOF" : "unexpected EOF");
             }
             if (Meta.magic(first, 0) != Meta.MAGIC) {
-                throw new Corrupted(path, 0, "the Meta Page has wrong (unexpected) magic");
+                throw new Corrupted(
+                        path, /* page= */ 0, "the Meta Page has wrong (unexpected) magic");
             }
             Meta meta = Meta.read(first, 0);
             this.pageSize = meta.pageSize();
@@ -55,7 +56,7 @@ public final class RawPages implements AutoCloseable {
                 || pageSize > PAGE_BYTES_MAX) {
             throw new Corrupted(
                     path,
-                    0,
+                    /* page= */ 0,
                     "page size "
                             + Integer.toUnsignedString(pageSize)
                             + " is not a power of two from 1024 to 16777216");
@@ -74,7 +75,7 @@ public final class RawPages implements AutoCloseable {
 
     private static RawPages open(Disk disk, Path path, OpenFlag... flags) {
         try {
-            DiskFile file = disk.open(path, 0, flags);
+            DiskFile file = disk.open(path, /* mode= */ 0, flags);
             try {
                 return new RawPages(path, file);
             } catch (Throwable e) {
@@ -102,7 +103,7 @@ public final class RawPages implements AutoCloseable {
     }
 
     /**
-     * Reads a page with its overflow pages.
+     * Reads a run, which is a page with its overflow pages. The caller closes it.
      *
      * @throws Corrupted if the page does not exist, has the wrong id, or claims an impossible
      *     length
@@ -110,7 +111,7 @@ public final class RawPages implements AutoCloseable {
     public RawRun read(long page) {
         Arena arena = Arena.ofConfined();
         try {
-            MemorySegment first = readBytes(arena, page, 1);
+            MemorySegment first = readBytes(arena, page, /* pageCount= */ 1);
             long id = PageHeader.id(first, 0);
             if (id != page) {
                 throw new Corrupted(
@@ -144,7 +145,7 @@ public final class RawPages implements AutoCloseable {
     /** The raw bytes of a single page. */
     public byte[] pageBytes(long page) {
         try (Arena arena = Arena.ofConfined()) {
-            return readBytes(arena, page, 1).toArray(ValueLayout.JAVA_BYTE);
+            return readBytes(arena, page, /* pageCount= */ 1).toArray(ValueLayout.JAVA_BYTE);
         }
     }
 
@@ -157,13 +158,13 @@ public final class RawPages implements AutoCloseable {
         }
     }
 
-    private MemorySegment readBytes(Arena arena, long page, long count) {
+    private MemorySegment readBytes(Arena arena, long page, long pageCount) {
         try {
             long pagesInFile = pagesInFile();
-            if (page < 0 || page >= pagesInFile || count > pagesInFile - page) {
+            if (page < 0 || page >= pagesInFile || pageCount > pagesInFile - page) {
                 throw new Corrupted(path, page, "EOF");
             }
-            MemorySegment target = arena.allocate(count * pageSize, Long.BYTES);
+            MemorySegment target = arena.allocate(pageCount * pageSize, Long.BYTES);
             if (file.pread(target, page * pageSize) < target.byteSize()) {
                 throw new Corrupted(path, page, "EOF");
             }
@@ -173,11 +174,14 @@ public final class RawPages implements AutoCloseable {
         }
     }
 
-    /** Writes the first pages of a run to the location in its header. Does not sync. */
-    public void write(RawRun run, long pages) {
+    /**
+     * Writes the first {@code pageCount} pages of a run to the file, at the page id in the run's
+     * header. Does not sync.
+     */
+    public void write(RawRun run, long pageCount) {
         try {
             long position = PageHeader.id(run.segment(), 0) * pageSize;
-            file.pwrite(run.segment().asSlice(0, pages * pageSize), position);
+            file.pwrite(run.segment().asSlice(0, pageCount * pageSize), position);
         } catch (IOException e) {
             throw new DatabaseException.Failed(path, "write page", e);
         }

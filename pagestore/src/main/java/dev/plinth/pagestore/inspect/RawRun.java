@@ -13,8 +13,8 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 
 /**
- * A page and its overflow pages from an untrusted file. Each access to an element checks that it is
- * inside the run. One thread.
+ * A copy of a run from an untrusted file. A run is a page and its overflow pages. Each access to an
+ * element checks that it is inside the run. Not thread-safe.
  */
 public final class RawRun implements AutoCloseable {
     private final Path path;
@@ -111,12 +111,15 @@ public final class RawRun implements AutoCloseable {
         return LeafPage.flags(segment, element(index));
     }
 
-    /** Root page of a bucket; 0 if it is inline. */
+    /**
+     * The root page of the bucket in a leaf element; 0 if the bucket is inline, that is, stored in
+     * the element's value.
+     */
     public long bucketRoot(int index) {
         return BucketHeader.root(MemorySegment.ofArray(bucketValue(index)), 0);
     }
 
-    /** Sequence of a bucket; unsigned. */
+    /** The sequence number of the bucket in a leaf element; unsigned. */
     public long bucketSequence(int index) {
         return BucketHeader.sequence(MemorySegment.ofArray(bucketValue(index)), 0);
     }
@@ -135,7 +138,10 @@ public final class RawRun implements AutoCloseable {
         return BranchPage.child(segment, element(index));
     }
 
-    /** Number of ids on a free list page, also for long lists. */
+    /**
+     * Number of ids on a free list page. Unlike {@link #count}, this is also right if the number is
+     * too large for the header.
+     */
     public long freelistCount() {
         long count = FreelistPage.count(segment, 0);
         if (count < 0 || count > (sizeBytes() - FreelistPage.ids(segment, 0)) / Long.BYTES) {
@@ -150,6 +156,9 @@ public final class RawRun implements AutoCloseable {
         return segment.get(Bytes.LONG, FreelistPage.ids(segment, 0) + index * Long.BYTES);
     }
 
+    /**
+     * Returns the offset of an element's header. Branches and leaves have headers of the same size.
+     */
     private long element(int index) {
         long element = LeafPage.element(0, index);
         if (element + LeafPage.ELEMENT_SIZE > sizeBytes()) {

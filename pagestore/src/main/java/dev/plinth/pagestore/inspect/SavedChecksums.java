@@ -22,16 +22,20 @@ public final class SavedChecksums {
     private SavedChecksums() {}
 
     /**
-     * Describes the wanted pages that do not match the checksum that is saved beside the file.
-     * Finds none if the file has no checksums, cannot be opened, or is being written.
+     * Returns warnings about the pages that do not match their checksums, which are saved beside
+     * the file. Returns none if the file has no checksums, cannot be opened, or is being written.
+     *
+     * @param isWanted selects the pages to compare, by id
      */
     public static List<String> warnings(Disk disk, Path path, Clock clock, LongPredicate isWanted) {
         List<String> warnings = new ArrayList<>();
         long[] count = {0};
         Options options =
-                Options.defaults().withReadOnly(true).withLockWait(LockWait.upTo(1, clock));
+                Options.defaults()
+                        .withReadOnly(true)
+                        .withLockWait(LockWait.upTo(/* timeoutNanos= */ 1, clock));
         try (PageFile file = PageFile.open(disk, path, options)) {
-            file.savedSums().load(false);
+            file.savedSums().load(/* isWritable= */ false);
             if (file.savedSums().isLoaded()) {
                 file.pages(file.readMetas().active(path).highWaterMark())
                         .findDamage(
@@ -43,7 +47,7 @@ public final class SavedChecksums {
                                 });
             }
         } catch (IOException | DatabaseException _) {
-            // The tool reports it in its own words, if it cannot read the file either.
+            // Ignored: if the calling tool cannot read the file either, it reports that itself.
         }
         if (count[0] > WARNINGS_MAX) {
             warnings.add(path + ": " + (count[0] - WARNINGS_MAX) + " more pages are damaged");

@@ -8,7 +8,7 @@ public interface TreePages {
     /**
      * A page of a tree. Parents come before children.
      *
-     * @param id first page of the run
+     * @param id the page's id
      * @param bucket index of the top-level bucket that contains the page, directly or in a nested
      *     bucket; or {@link #ROOT_BUCKET}
      * @param isBranch true for a branch, false for a leaf
@@ -16,7 +16,7 @@ public interface TreePages {
      *     buckets
      * @param elements number of elements
      * @param keys number of elements in a leaf that are not buckets
-     * @param overflow number of following pages that belong to this one
+     * @param overflow number of overflow pages, which follow this page and belong to it
      * @param usedBytes size of the header, elements, keys and values
      */
     record TreePage(
@@ -36,7 +36,8 @@ public interface TreePages {
      * Called for each top-level bucket, before its pages.
      *
      * @param index position in the order of names, from 0
-     * @param inlineKeys number of keys if the bucket is inline, otherwise 0
+     * @param inlineKeys number of keys if the bucket is inline, which means that its parent's leaf
+     *     contains it; otherwise 0
      */
     void topLevelBucket(int index, byte[] name, int inlineKeys);
 

@@ -12,8 +12,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.BitSet;
 
 /**
- * Visits every page of a state's trees once, and continues after unreadable pages. Needs one bit of
- * memory per page of the file.
+ * Visits every page of all buckets' trees in a database file once, and continues after unreadable
+ * pages. Needs one bit of memory per page of the file.
  */
 final class TreeScan {
     /**
@@ -35,10 +35,13 @@ final class TreeScan {
     }
 
     void run(long root) {
-        page(root, TreePages.ROOT_BUCKET, 0);
+        visitPage(root, TreePages.ROOT_BUCKET, /* level= */ 0);
     }
 
-    private void page(long page, int bucket, int level) {
+    /**
+     * Visits a page and all pages below it. {@code bucket} is the index of its top-level bucket.
+     */
+    private void visitPage(long page, int bucket, int level) {
         long offset;
         try {
             offset = pages.locate(page);
@@ -46,6 +49,7 @@ final class TreeScan {
             visitor.unreadable(page);
             return;
         }
+        // The set of seen pages takes only ints.
         if (page > Integer.MAX_VALUE || level > LEVEL_MAX) {
             visitor.unreadable(page);
             return;
@@ -55,24 +59,33 @@ final class TreeScan {
         }
         seen.set((int) page);
         if (PageHeader.isLeaf(map, offset)) {
-            leaf(page, offset, bucket, level);
+            visitLeaf(page, offset, bucket, level);
         } else {
-            branch(page, offset, bucket, level);
+            visitBranch(page, offset, bucket, level);
         }
     }
 
-    private void branch(long page, long offset, int bucket, int level) {
+    private void visitBranch(long page, long offset, int bucket, int level) {
         int count = PageHeader.count(map, offset);
         long last = BranchPage.element(offset, count - 1);
         long used = BranchPage.keyOffset(map, last) + BranchPage.keySize(map, last) - offset;
         long overflow = PageHeader.overflow(map, offset);
-        visitor.page(new TreePage(page, bucket, true, level, count, 0, overflow, used));
+        visitor.page(
+                new TreePage(
+                        page,
+                        bucket,
+                        /* isBranch= */ true,
+                        level,
+                        count,
+                        /* keys= */ 0,
+                        overflow,
+                        used));
         for (int i = 0; i < count; i++) {
-            page(BranchPage.child(map, BranchPage.element(offset, i)), bucket, level + 1);
+            visitPage(BranchPage.child(map, BranchPage.element(offset, i)), bucket, level + 1);
         }
     }
 
-    private void leaf(long page, long offset, int bucket, int level) {
+    private void visitLeaf(long page, long offset, int bucket, int level) {
         int count = PageHeader.count(map, offset);
         int buckets = 0;
         for (int i = 0; i < count; i++) {
@@ -85,16 +98,29 @@ final class TreeScan {
         }
         long overflow = PageHeader.overflow(map, offset);
         visitor.page(
-                new TreePage(page, bucket, false, level, count, count - buckets, overflow, used));
+                new TreePage(
+                        page,
+                        bucket,
+                        /* isBranch= */ false,
+                        level,
+                        count,
+                        count - buckets,
+                        overflow,
+                        used));
         for (int i = 0; buckets > 0 && i < count; i++) {
             long element = LeafPage.element(offset, i);
             if (LeafPage.isBucket(map, element)) {
-                bucket(page, element, bucket, level);
+                visitBucket(page, element, bucket, level);
             }
         }
     }
 
-    private void bucket(long page, long element, int parent, int level) {
+    /**
+     * Visits the bucket that an element of a leaf describes.
+     *
+     * @param parent index of the leaf's top-level bucket, or {@link TreePages#ROOT_BUCKET}
+     */
+    private void visitBucket(long page, long element, int parent, int level) {
         int valueSize = LeafPage.valueSize(map, element);
         if (valueSize < BucketHeader.SIZE) {
             visitor.unreadable(page);
@@ -104,6 +130,7 @@ final class TreeScan {
         long root = BucketHeader.root(map, value);
         int inlineKeys = 0;
         if (root == 0) {
+            // The bucket is inline: the image of its only leaf follows its header in the value.
             try {
                 long image = value + BucketHeader.SIZE;
                 pages.validateInline(page, image, (long) valueSize - BucketHeader.SIZE);
@@ -125,7 +152,7 @@ final class TreeScan {
         }
         if (root != 0) {
             // Levels are counted from the root of the top-level bucket.
-            page(root, owner, parent == TreePages.ROOT_BUCKET ? 0 : level + 1);
+            visitPage(root, owner, parent == TreePages.ROOT_BUCKET ? 0 : level + 1);
         }
     }
 }

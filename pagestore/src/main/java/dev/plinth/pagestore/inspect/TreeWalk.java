@@ -11,10 +11,11 @@ import java.util.Locale;
 import java.util.function.Consumer;
 
 /**
- * Walks over trees in the order of the elements on their pages, and reads as much as possible of a
- * damaged file. It skips pages that are neither a branch nor a leaf, and tolerates keys that are
- * out of order and pages with several parents. It rejects cycles, and trees with more pages than
- * the file has, so that the time for a walk depends on the file's real size.
+ * Walks over the trees of buckets in the order of the elements on their pages, and reads as much as
+ * possible of a damaged file. It treats a meta page or a free list page in a tree as a page without
+ * elements, and tolerates keys that are out of order and pages with several parents. It rejects
+ * cycles, and trees that lead to several times as many pages as the file has, so that the time for
+ * a walk is limited by the file's real size.
  */
 final class TreeWalk {
     private static final long VISITS_PER_PAGE_MAX = 4;
@@ -31,7 +32,8 @@ final class TreeWalk {
     }
 
     /**
-     * The start of a bucket's tree: a page, or data inside the page with the bucket's entry.
+     * The start of a bucket's tree. This is a page, unless the bucket is inline: then its data is
+     * inside a leaf of its parent.
      *
      * @param page root page; 0 for an inline bucket
      * @param holder page that contains the inline data
@@ -40,7 +42,7 @@ final class TreeWalk {
      */
     record Root(long page, long holder, long offset, long length) {
         static Root at(long page) {
-            return new Root(page, 0, 0, 0);
+            return new Root(page, /* holder= */ 0, /* offset= */ 0, /* length= */ 0);
         }
 
         boolean isInline() {
@@ -68,12 +70,16 @@ final class TreeWalk {
     void pages(Root root, PageVisitor visitor) {
         if (root.isInline()) {
             pages.validateInline(root.holder, root.offset, root.length);
-            visitor.page(0, root.offset, 0);
+            visitor.page(/* page= */ 0, root.offset, /* depth= */ 0);
         } else {
-            visit(root.page, 0, new long[Pages.DEPTH_MAX + 1], visitor);
+            visit(root.page, /* depth= */ 0, new long[Pages.DEPTH_MAX + 1], visitor);
         }
     }
 
+    /**
+     * Visits a page and all pages below it. Updates {@code path}, which holds the page at each
+     * depth.
+     */
     private void visit(long page, int depth, long[] path, PageVisitor visitor) {
         if (depth > Pages.DEPTH_MAX) {
             throw pages.corrupted(page, "tree deeper than " + Pages.DEPTH_MAX + " levels");
@@ -91,11 +97,11 @@ final class TreeWalk {
         int flags = PageHeader.flags(map, offset);
         switch (flags) {
             case PageHeader.LEAF -> {
-                pages.locate(page);
+                pages.locate(page); // throws if the page is invalid
                 visitor.page(page, offset, depth);
             }
             case PageHeader.BRANCH -> {
-                pages.locate(page);
+                pages.locate(page); // throws if the page is invalid
                 visitor.page(page, offset, depth);
                 int count = PageHeader.count(map, offset);
                 for (int i = 0; i < count; i++) {

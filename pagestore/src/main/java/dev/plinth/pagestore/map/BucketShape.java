@@ -14,7 +14,10 @@ final class BucketShape {
     private long pages;
     private long nestedBuckets;
     private long leaves;
-    private long leavesBehindTheirPredecessor;
+
+    /** Number of leaves that begin in the file where the previous leaf in key order ends. */
+    private long sequentialLeaves;
+
     private long lastLeafEnd = -1;
 
     BucketShape(byte[] name) {
@@ -51,11 +54,11 @@ final class BucketShape {
     }
 
     /**
-     * The share of leaves that directly follow the leaf with the next lower keys in the file, from
-     * 0 to 1. The first leaf does not count.
+     * The share of leaves that begin in the file where the previous leaf in key order ends, from 0
+     * to 1. The first leaf does not count.
      */
     double sequentialShare() {
-        return leaves < 2 ? 1 : (double) leavesBehindTheirPredecessor / (leaves - 1);
+        return leaves < 2 ? 1 : (double) sequentialLeaves / (leaves - 1);
     }
 
     void addKeys(long count) {
@@ -94,7 +97,7 @@ final class BucketShape {
         }
         at.leaves++;
         leaves++;
-        leavesBehindTheirPredecessor += id == lastLeafEnd ? 1 : 0;
+        sequentialLeaves += id == lastLeafEnd ? 1 : 0;
         lastLeafEnd = id + runPages;
     }
 }

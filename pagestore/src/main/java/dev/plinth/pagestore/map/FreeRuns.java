@@ -2,7 +2,8 @@ package dev.plinth.pagestore.map;
 
 /**
  * Measures how fragmented a database file's free pages are, for a {@link PageMap}. Adjacent free
- * pages form a run, and this counts the runs by length, in powers of two.
+ * pages form a run, and the runs are counted by size class: class 0 has the runs of 1 page, class 1
+ * those of 2 to 3 pages, class 2 those of 4 to 7, and so on.
  */
 final class FreeRuns {
     private static final int CLASSES = 32;
@@ -33,14 +34,12 @@ final class FreeRuns {
         return 0;
     }
 
-    /**
-     * Number of runs with at least 2 to the power of {@code sizeClass} pages and less than twice as
-     * many.
-     */
+    /** Number of runs in a size class. */
     long runs(int sizeClass) {
         return runs[sizeClass];
     }
 
+    /** Number of pages in all runs of a size class. */
     long pages(int sizeClass) {
         return pages[sizeClass];
     }

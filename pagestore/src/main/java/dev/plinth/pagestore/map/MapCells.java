@@ -11,16 +11,17 @@ import java.util.zip.GZIPOutputStream;
  * represents one page or, in a large file, several adjacent pages, to limit the number of cells.
  *
  * <pre>
- *  cell   0                      8       9        11
+ *  byte   0                      8       9        11
  *        +----------------------+-------+---------+
  *        | share of each kind   | fill  | bucket  |
  *        +----------------------+-------+---------+
  * </pre>
  *
  * <p>Shares are in 255ths of the cell, in the order of {@link PageKind}; a kind that occurs has a
- * share of at least one. Fill is the average over the cell's tree pages, in 255ths. Bucket is an
- * index plus one, little-endian, or 0 for the root bucket and for cells without tree pages. It
- * names the bucket with more than half of the tree pages or, if there is none, any bucket of them.
+ * share of at least one. The field "fill" says how full the cell's tree pages are on average, in
+ * 255ths. The field "bucket" is the index of a top-level bucket plus one, little-endian, or 0 for
+ * the root bucket and for cells without tree pages. It names the bucket that has more than half of
+ * the cell's tree pages. If no bucket has that many, it names the bucket of any of these pages.
  */
 final class MapCells {
     /** Nobody could distinguish more cells on a screen. */
@@ -58,7 +59,7 @@ final class MapCells {
         try (GZIPOutputStream packed = new GZIPOutputStream(bytes)) {
             byte[] cell = new byte[CELL_BYTES];
             for (int i = 0; i < count; i++) {
-                fill(cell, i);
+                encodeCell(cell, i);
                 packed.write(cell);
             }
         } catch (IOException e) {
@@ -67,11 +68,12 @@ final class MapCells {
         return Base64.getEncoder().encodeToString(bytes.toByteArray());
     }
 
-    private void fill(byte[] cell, int index) {
+    /** Overwrites {@code cell} with the bytes of the cell at {@code index}. */
+    private void encodeCell(byte[] cell, int index) {
         int from = index * pagesPerCell;
         int to = (int) Math.min(map.pageCount(), from + (long) pagesPerCell);
         int[] counts = new int[KINDS];
-        long fill = 0;
+        long fillSum = 0;
         int treePages = 0;
         int candidate = 0;
         int votes = 0;
@@ -79,7 +81,7 @@ final class MapCells {
             PageKind kind = map.kind(page);
             counts[kind.code()]++;
             if (kind.isTree()) {
-                fill += map.fill(page);
+                fillSum += map.fill(page);
                 treePages++;
                 // Each page votes for its bucket and against the others. Only a bucket with more
                 // than half of the pages is sure to be the candidate at the end.
@@ -95,7 +97,7 @@ final class MapCells {
             int share = (int) ((long) counts[kind] * WHOLE / pages);
             cell[kind] = (byte) (counts[kind] > 0 ? Math.max(1, share) : 0);
         }
-        cell[KINDS] = (byte) (treePages == 0 ? 0 : fill / treePages);
+        cell[KINDS] = (byte) (treePages == 0 ? 0 : fillSum / treePages);
         cell[KINDS + 1] = (byte) candidate;
         cell[KINDS + 2] = (byte) (candidate >>> 8);
     }

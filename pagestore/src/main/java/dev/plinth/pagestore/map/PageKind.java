@@ -1,8 +1,8 @@
 package dev.plinth.pagestore.map;
 
 /**
- * What a database page is used for, as a {@link PageMap} shows it. The codes are those in the
- * picture's data, starting at 0.
+ * What a database page is used for, as a {@link PageMap} shows it. Each kind has a code, which
+ * stands for it in the data that the map's HTML page draws.
  */
 enum PageKind {
     /** Neither free nor part of a tree. */

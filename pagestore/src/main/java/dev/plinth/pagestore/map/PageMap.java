@@ -15,10 +15,13 @@ import java.util.List;
  * PageMapHtml} can draw them. Needs four bytes of heap per page.
  */
 public final class PageMap {
-    /** Number of findings to keep; the rest is only counted. */
+    /** How many findings of the consistency check to keep; the others are only counted. */
     private static final int FINDINGS_MAX = 100;
 
-    /** Pages of any further buckets appear without a bucket name. */
+    /**
+     * The highest bucket index that fits into {@link #buckets}. Pages of all further buckets get
+     * this index too.
+     */
     private static final int BUCKET_MAX = 0xFFFE;
 
     private static final int FILL_FULL = 255;
@@ -46,7 +49,7 @@ public final class PageMap {
         long inFile = fileBytes / pageSize;
         long highWaterMark = meta.highWaterMark();
         long pages = Long.compareUnsigned(highWaterMark, inFile) < 0 ? highWaterMark : inFile;
-        int count = (int) Math.min(pages, Integer.MAX_VALUE - 8);
+        int count = (int) Math.min(pages, Integer.MAX_VALUE - 8); // the longest possible array
         this.kinds = new byte[count];
         this.fills = new byte[count];
         this.buckets = new char[count];
@@ -57,12 +60,13 @@ public final class PageMap {
     public static PageMap of(InspectedFile file) {
         PageMap map = new PageMap(file);
         map.markFree(file.freePages());
-        map.mark(0, 2, PageKind.META);
+        map.mark(/* first= */ 0, /* count= */ 2, PageKind.META);
         if (map.meta.isFreelistPersisted()) {
             map.mark(map.meta.freelist(), file.freelistRunLength(), PageKind.FREELIST);
         }
         file.scanTrees(map.new Painter());
-        file.check(new CheckOptions(0, true), map::addFinding); // all pages, with readable keys
+        file.check(
+                new CheckOptions(/* startPage= */ 0, /* printableKeys= */ true), map::addFinding);
         map.measureFreeRuns();
         return map;
     }
@@ -93,7 +97,7 @@ public final class PageMap {
                             Math.min(
                                     FILL_FULL,
                                     page.usedBytes() * FILL_FULL / (runPages * pageSize));
-            // The index of the root is -1.
+            // Add 1, because the index of the root bucket is -1.
             char bucket = (char) (Math.min(page.bucket(), BUCKET_MAX) + 1);
             int from = (int) page.id();
             int to = (int) Math.min(kinds.length, from + runPages);
@@ -176,7 +180,10 @@ public final class PageMap {
         return PageKind.of(kinds[page]);
     }
 
-    /** How full a page's run is, from 0 to 255; 0 for pages that are not in a tree. */
+    /**
+     * How full a page is together with its overflow pages, from 0 to 255; 0 for pages that are not
+     * in a tree.
+     */
     int fill(int page) {
         return fills[page] & 0xFF;
     }
@@ -192,6 +199,7 @@ public final class PageMap {
         return root;
     }
 
+    /** The figures of the top-level buckets, by index. */
     List<BucketShape> shapes() {
         return shapes;
     }

@@ -78,6 +78,7 @@ public final class PageMapHtml {
                 field("buckets", buckets()));
     }
 
+    /** Describes the runs of adjacent free pages as JSON. */
     private String free() {
         FreeRuns runs = map.freeRuns();
         Stream<String> byLength =
@@ -89,7 +90,10 @@ public final class PageMapHtml {
                 field("classes", array(byLength)));
     }
 
-    /** The root and the largest buckets. The cells refer to a bucket by its index. */
+    /**
+     * Lists the root bucket and the largest buckets as JSON. The cells refer to a bucket by its
+     * index.
+     */
     private String buckets() {
         Stream<String> largest =
                 IntStream.range(0, map.shapes().size())
@@ -99,7 +103,7 @@ public final class PageMapHtml {
                                         .reversed())
                         .limit(BUCKETS_MAX)
                         .map(index -> bucket(index, map.shapes().get(index)));
-        return array(Stream.concat(Stream.of(bucket(-1, map.root())), largest));
+        return array(Stream.concat(Stream.of(bucket(/* index= */ -1, map.root())), largest));
     }
 
     private static String bucket(int index, BucketShape shape) {
@@ -133,7 +137,10 @@ public final class PageMapHtml {
         return array(LongStream.of(numbers).mapToObj(Long::toString));
     }
 
-    /** Escapes everything that could end the string or the script, or pass for a placeholder. */
+    /**
+     * Returns a JSON string. Escapes everything that could end the string or the script, or be
+     * mistaken for a placeholder.
+     */
     private static String quoted(String text) {
         StringBuilder json = new StringBuilder("\"");
         for (int i = 0; i < text.length(); i++) {

@@ -1,7 +1,7 @@
 /**
  * Draws a picture of a page file. {@link dev.plinth.pagestore.map.PageMap} determines what each
  * page is, and {@link dev.plinth.pagestore.map.PageMapHtml} turns that into a self-contained HTML
- * file. It only reads, and also works on damaged files, where it marks the damage.
+ * file. Both only read. They also work on damaged files, and mark the damage.
  */
 @NullMarked
 package dev.plinth.pagestore.map;

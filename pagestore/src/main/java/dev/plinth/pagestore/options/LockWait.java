@@ -6,8 +6,8 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * How to wait for a file that another process has locked.
  *
- * <p>If the lock belongs to this process, the file was probably opened twice by mistake. So a wait
- * that has neither a timeout nor a notice then fails after {@link #SELF_WAIT_NANOS}.
+ * <p>If the lock belongs to this process, the file was probably opened twice by mistake. In that
+ * case, a wait that has neither a timeout nor a notice fails after {@link #SELF_WAIT_NANOS}.
  *
  * @param timeoutNanos give up after this time; 0 waits forever
  * @param noticeAfterNanos run {@code notice} once after this time
@@ -22,8 +22,8 @@ public record LockWait(
 
     /**
      * How long a caller waits for a file that its own process has opened, or for a transaction that
-     * its own thread has begun. Another thread may be about to close those, so it does not fail at
-     * once.
+     * its own thread has begun. The caller does not fail at once, because another thread may be
+     * about to close the file or the transaction.
      */
     public static final long SELF_WAIT_NANOS = 10_000_000_000L;
 
@@ -36,12 +36,22 @@ public record LockWait(
 
     /** Waits forever for another process, without a notice. */
     public static LockWait forever(Clock clock) {
-        return new LockWait(0, Long.MAX_VALUE, () -> {}, clock, LockSupport::parkNanos);
+        return new LockWait(
+                /* timeoutNanos= */ 0,
+                /* noticeAfterNanos= */ Long.MAX_VALUE,
+                () -> {},
+                clock,
+                LockSupport::parkNanos);
     }
 
     /** Gives up after {@code timeoutNanos}. */
     public static LockWait upTo(long timeoutNanos, Clock clock) {
-        return new LockWait(timeoutNanos, Long.MAX_VALUE, () -> {}, clock, LockSupport::parkNanos);
+        return new LockWait(
+                timeoutNanos,
+                /* noticeAfterNanos= */ Long.MAX_VALUE,
+                () -> {},
+                clock,
+                LockSupport::parkNanos);
     }
 
     /** Returns this wait with a notice after some time. */

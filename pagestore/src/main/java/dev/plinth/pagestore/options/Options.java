@@ -18,15 +18,16 @@ import java.util.function.Consumer;
  * @param freelist how to manage free pages in memory
  * @param persistFreelist store the list of free pages with each commit; otherwise, opening for
  *     writing scans the trees
- * @param preloadFreelist load the list even when opening for reading
+ * @param preloadFreelist load the list of free pages even when opening for reading
  * @param readOnly open for reading, with a lock that readers can share; never writes
  * @param durability when commits reach stable storage
  * @param maxSizeBytes the file never grows beyond this; 0 for no limit
- * @param allocationStepBytes minimum growth of a file that is larger than this
- * @param sparePercent if a commit that waits for the device finds no run for all its pages, it
- *     extends the file instead of using scattered pages, as long as free pages are at most this
- *     percentage of the used ones, and the disk and {@code maxSizeBytes} would let the file double.
- *     Has no effect with {@link FreelistKind#ARRAY}
+ * @param allocationStepBytes once the file is larger than this, it grows by at least this much at a
+ *     time
+ * @param sparePercent how many free pages to tolerate for faster commits, as a percentage of the
+ *     used pages. Up to this limit, a commit that waits for the device and finds too few adjacent
+ *     free pages extends the file instead of using scattered pages. It does so only if the disk and
+ *     {@code maxSizeBytes} would let the file double. Has no effect with {@link FreelistKind#ARRAY}
  * @param syncGrowth resize and sync the file when it grows, as bbolt does by default
  * @param strict check the whole file in each commit, before the commit becomes durable
  * @param verifyKeyOrder when a page is first read, reject it if its keys are out of order
@@ -82,26 +83,27 @@ public record Options(
     }
 
     /**
-     * Durable commits and a stored list of free pages, as in bbolt. Pages are placed for fast
-     * commits; with {@link FreelistKind#ARRAY}, they are placed exactly as bbolt places them.
+     * Returns options for durable commits and a stored list of free pages, as in bbolt. Pages are
+     * placed for fast commits; with {@link FreelistKind#ARRAY}, they are placed exactly as bbolt
+     * places them.
      */
     public static Options defaults() {
         return new Options(
-                4096,
-                0,
-                false,
+                /* pageSize= */ 4096,
+                /* initialMapBytes= */ 0,
+                /* populate= */ false,
                 FreelistKind.BITMAP,
-                true,
-                false,
-                false,
+                /* persistFreelist= */ true,
+                /* preloadFreelist= */ false,
+                /* readOnly= */ false,
                 Durability.EVERY_COMMIT,
-                0,
+                /* maxSizeBytes= */ 0,
                 ALLOCATION_STEP_BYTES,
                 SPARE_PERCENT,
-                true,
-                false,
-                false,
-                false,
+                /* syncGrowth= */ true,
+                /* strict= */ false,
+                /* verifyKeyOrder= */ false,
+                /* lockInMemory= */ false,
                 LockWait.forever(new SystemClock()));
     }
 
@@ -189,6 +191,7 @@ public record Options(
 
     /** Gives up waiting for the file's lock after this time. With zero, it tries only once. */
     public Options withLockTimeout(Duration timeout) {
+        // For LockWait, 0 would mean waiting forever.
         long nanos = Math.max(1, TimeUnit.NANOSECONDS.convert(timeout));
         return withLockWait(
                 new LockWait(

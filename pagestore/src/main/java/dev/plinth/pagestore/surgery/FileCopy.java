@@ -19,9 +19,9 @@ public final class FileCopy {
     private FileCopy() {}
 
     /**
-     * Copies a file to a path that must not exist yet. The copy is durable on return. If it fails,
-     * no part of it remains. The original's checksums do not apply to it, so a repair does not
-     * count as damage.
+     * Copies a file to a path that must not exist yet. The copy is durable on return. If copying
+     * fails, the partial copy is deleted. The original's page checksums do not apply to the copy,
+     * so that a repaired page does not count as damaged.
      *
      * @throws SurgeryException if the path exists
      */
@@ -30,7 +30,7 @@ public final class FileCopy {
             if (disk.exists(to)) {
                 throw new SurgeryException("output file \"" + to + "\" already exists");
             }
-            try (DiskFile source = disk.open(from, 0, OpenFlag.READ);
+            try (DiskFile source = disk.open(from, /* mode= */ 0, OpenFlag.READ);
                     DiskFile target =
                             disk.open(
                                     to,
@@ -62,6 +62,7 @@ public final class FileCopy {
                 target.pwrite(buffer.asSlice(0, read), position);
                 position += read;
             }
+            // Erase the marks that tie the meta pages to the original's checksums.
             MetaMarks.erase(target);
             target.fsync();
         }

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and repairs one of the two meta pages of a bbolt file, regardless of the other one. The
- * header in front of its fields is ignored and stays as it is.
+ * page header in front of the meta page's fields is ignored and stays as it is.
  *
  * @param fields the stored fields, correct or not
  * @param validity whether the page is valid
@@ -31,7 +31,8 @@ public record MetaPage(Meta fields, Meta.Validity validity, String finding) {
      * New values for fields; null keeps the old value.
      *
      * @param pageSize page size in bytes
-     * @param root root page of the root bucket; its sequence becomes 0
+     * @param root root page of the root bucket; setting it also resets that bucket's sequence
+     *     number to 0
      * @param freelist first page of the list of free pages
      * @param highWaterMark number of pages
      */
@@ -48,7 +49,9 @@ public record MetaPage(Meta fields, Meta.Validity validity, String finding) {
         private Meta applyTo(Meta meta) {
             return new Meta(
                     Objects.requireNonNullElse(pageSize, meta.pageSize()),
-                    PageHeader.META, // has no meaning here, but bbolt's repair writes it
+                    PageHeader
+                            .META, // the flags: they have no meaning, but bbolt's repair writes
+                                   // this value
                     Objects.requireNonNullElse(root, meta.root()),
                     root == null ? meta.rootSequence() : 0,
                     Objects.requireNonNullElse(freelist, meta.freelist()),
@@ -65,7 +68,7 @@ public record MetaPage(Meta fields, Meta.Validity validity, String finding) {
      * @throws Corrupted with the reason {@code EOF} if the file is too short
      */
     public static MetaPage read(Disk disk, Path path, int index, int pageSize) {
-        try (DiskFile file = disk.open(path, 0, OpenFlag.READ);
+        try (DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ);
                 Arena arena = Arena.ofConfined()) {
             MemorySegment page = read(file, arena, index, pageSize);
             Meta.Validity validity = Meta.validate(page, 0);
@@ -105,12 +108,13 @@ public record MetaPage(Meta fields, Meta.Validity validity, String finding) {
     }
 
     /**
-     * Changes fields, and always repairs magic, version, flags and checksum. Durable on return.
+     * Changes fields of meta page {@code index}, and always repairs its magic number, version,
+     * flags and checksum. The change is durable on return.
      *
      * @return whether a field was given or a repair was necessary
      */
     public static boolean update(Disk disk, Path path, int index, int pageSize, Change change) {
-        try (DiskFile file = disk.open(path, 0, OpenFlag.READ, OpenFlag.WRITE);
+        try (DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE);
                 Arena arena = Arena.ofConfined()) {
             MemorySegment page = read(file, arena, index, pageSize);
             MemorySegment changed = arena.allocate(TRANSFER_BYTES, Long.BYTES).copyFrom(page);

@@ -14,13 +14,13 @@ import java.util.List;
 
 /**
  * Repairs a damaged database file by hand. It changes the pages in place, so make a copy first
- * ({@link FileCopy}). Each operation is durable on return. The file is not locked. One thread.
+ * ({@link FileCopy}). Each operation is durable on return. The file is not locked. Not thread-safe.
  *
  * <p>The operations are those of {@code bbolt surgery}, and the pages written are identical to
  * bbolt's.
  */
 public final class Surgery {
-    /** Stands for the number of elements, where a range of elements ends. */
+    /** As the end of a range of elements, this means "through the last element". */
     public static final int TO_END = -1;
 
     private final Disk disk;
@@ -82,16 +82,17 @@ public final class Surgery {
                 return false;
             }
             requireRange(from, to, count);
-            long end =
+            long usedBytes =
                     to == TO_END || to == count
                             ? cutOff(run, from)
                             : closeGap(run, isBranch, from, to, count);
-            long before = run.overflow();
-            long overflow = Math.max(1, (end + pages.pageSize() - 1) / pages.pageSize()) - 1;
+            // The remaining data may need fewer overflow pages.
+            long overflowBefore = run.overflow();
+            long overflow = Math.max(1, (usedBytes + pages.pageSize() - 1) / pages.pageSize()) - 1;
             PageHeader.setOverflow(run.segment(), 0, overflow);
             pages.write(run, overflow + 1);
             pages.sync();
-            return isBranch || overflow != before;
+            return isBranch || overflow != overflowBefore;
         }
     }
 
@@ -145,16 +146,26 @@ public final class Surgery {
 
     private record Element(int flags, long child, byte[] key, byte[] value) {}
 
+    /**
+     * Rewrites {@code run} in memory without the elements from {@code from} up to {@code to}.
+     *
+     * @return where the last remaining element's data ends
+     */
     private static long closeGap(RawRun run, boolean isBranch, int from, int to, int count) {
         List<Element> kept = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             if (i < from || i >= to) {
                 kept.add(
                         isBranch
-                                ? new Element(0, run.child(i), run.key(i), new byte[0])
-                                : new Element(run.elementFlags(i), 0, run.key(i), run.value(i)));
+                                ? new Element(/* flags= */ 0, run.child(i), run.key(i), new byte[0])
+                                : new Element(
+                                        run.elementFlags(i),
+                                        /* child= */ 0,
+                                        run.key(i),
+                                        run.value(i)));
             }
         }
+        // The data begins where the header of one more element would be.
         long size = LeafPage.element(0, kept.size());
         for (Element each : kept) {
             size += each.key.length + each.value.length;
@@ -217,8 +228,8 @@ public final class Surgery {
         try (RawPages pages = RawPages.open(disk, path)) {
             pageSize = pages.pageSize();
         }
-        Meta meta0 = MetaPage.read(disk, path, 0, pageSize).fields();
-        Meta meta1 = MetaPage.read(disk, path, 1, pageSize).fields();
+        Meta meta0 = MetaPage.read(disk, path, /* index= */ 0, pageSize).fields();
+        Meta meta1 = MetaPage.read(disk, path, /* index= */ 1, pageSize).fields();
         return (Long.compareUnsigned(meta0.txid(), meta1.txid()) > 0 ? meta0 : meta1)
                 .isFreelistPersisted();
     }

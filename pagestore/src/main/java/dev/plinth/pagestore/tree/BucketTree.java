@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The B+tree of one bucket, as one transaction sees it. In a read transaction, it consists only of
  * committed pages, and any thread may search it. In a write transaction, pages on the path to a
- * change are loaded into {@link PageNode}s, while the rest stays in the mapping. Only the
- * transaction's thread may then use the tree.
+ * change are loaded into {@link PageNode}s, while the rest stays in the file's memory mapping. Only
+ * the transaction's thread may then use the tree.
  *
  * <p>Search keys are arrays with a separate length, so that callers can reuse a buffer.
  */
@@ -29,10 +29,15 @@ public final class BucketTree {
     /** bbolt's default fill level of a page after a split. */
     public static final double DEFAULT_FILL_PERCENT = 0.5;
 
-    /** Page 0 is a meta page, so this value can mean "inline, inside the parent's value". */
+    /**
+     * The root page of an inline bucket, whose only leaf is stored in its value in the parent
+     * bucket. No real root has this id, because page 0 is a meta page.
+     */
     private static final long INLINE = 0;
 
     final Pages pages;
+
+    /** The memory of the write transaction's nodes; null in a read transaction. */
     final @Nullable NodeSpace space;
 
     private long rootPage;
@@ -87,13 +92,14 @@ public final class BucketTree {
         if (rootPage == INLINE) {
             throw pages.corrupted(rootPage, "the root of a tree is a meta page");
         }
-        return new BucketTree(pages, space, rootPage, 0, sequence);
+        return new BucketTree(pages, space, rootPage, /* inlineOffset= */ 0, sequence);
     }
 
     /**
      * The bucket whose header is the value of a committed leaf element.
      *
      * @param page the page to name in the error if the header is damaged
+     * @param value offset of the value in the mapping
      */
     public static BucketTree ofValue(
             Pages pages, @Nullable NodeSpace space, long page, long value, int valueSize) {
@@ -104,7 +110,7 @@ public final class BucketTree {
         long root = BucketHeader.root(map, value);
         long sequence = BucketHeader.sequence(map, value);
         if (root != INLINE) {
-            return new BucketTree(pages, space, root, 0, sequence);
+            return new BucketTree(pages, space, root, /* inlineOffset= */ 0, sequence);
         }
         long image = value + BucketHeader.SIZE;
         pages.validateInline(page, image, valueSize - BucketHeader.SIZE);
@@ -114,8 +120,9 @@ public final class BucketTree {
     }
 
     private static BucketTree created(Pages pages, NodeSpace space) {
-        BucketTree tree = new BucketTree(pages, space, INLINE, 0, 0);
-        tree.root = PageNode.empty(space, true);
+        BucketTree tree =
+                new BucketTree(pages, space, INLINE, /* inlineOffset= */ 0, /* sequence= */ 0);
+        tree.root = PageNode.empty(space, /* leaf= */ true);
         return tree;
     }
 
@@ -136,7 +143,7 @@ public final class BucketTree {
         return sequence;
     }
 
-    /** Sets the sequence. The commit writes the header. */
+    /** Sets the bucket's sequence number. The commit writes it to the bucket's header. */
     public void setSequence(long value) {
         rootNode(); // a commit skips buckets whose root is not loaded
         sequence = value;
@@ -164,6 +171,7 @@ public final class BucketTree {
         return changes;
     }
 
+    /** The root if it is loaded as a node, otherwise null. */
     @Nullable PageNode root() {
         return root;
     }
@@ -201,10 +209,13 @@ public final class BucketTree {
         return space;
     }
 
+    /**
+     * Returns the root as a node, and loads it if necessary. The commit writes every loaded node.
+     */
     PageNode rootNode() {
         PageNode node = root;
         if (node == null) {
-            node = PageNode.read(space(), rootPage, rootOffset(), null);
+            node = PageNode.read(space(), rootPage, rootOffset(), /* parent= */ null);
             root = node;
         }
         return node;
@@ -281,21 +292,25 @@ public final class BucketTree {
      */
     public void put(byte[] key, int keyLength, MemorySegment value, boolean isBucket) {
         Descent found = descend(key, keyLength, isBucket);
-        place(found, space().leafElement(key, keyLength, value, isBucket));
+        store(found, space().leafElement(key, keyLength, value, isBucket));
     }
 
-    /** Like the method above, with the value in an array. */
+    /** Inserts or replaces an element like the method above, but takes the value from an array. */
     public void put(byte[] key, int keyLength, byte[] value, boolean isBucket) {
         Descent found = descend(key, keyLength, isBucket);
-        place(found, space().leafElement(key, keyLength, value, isBucket));
+        store(found, space().leafElement(key, keyLength, value, isBucket));
     }
 
-    /** Like {@link #put}, but the value stays in its source until it is read or written. */
+    /**
+     * Inserts or replaces an element like {@link #put}, at any position. Its value is value {@code
+     * number} of {@code source}, and is not copied until it is read or the commit writes it.
+     */
     public void append(byte[] key, ValueSource source, int number) {
-        Descent found = descend(key, key.length, false);
-        place(found, space().leafElement(key, source, number));
+        Descent found = descend(key, key.length, /* mayBeBucket= */ false);
+        store(found, space().leafElement(key, source, number));
     }
 
+    /** Finds the key, or the position where it belongs. The next call overwrites the result. */
     private Descent descend(byte[] key, int keyLength, boolean mayBeBucket) {
         Descent descent = space().descent;
         PageNode last = rightmost;
@@ -312,13 +327,15 @@ public final class BucketTree {
         return descent;
     }
 
-    private void place(Descent found, long element) {
+    /** Inserts a new element at the position that was found, or replaces the element there. */
+    private void store(Descent found, long element) {
         PageNode leaf = found.load(this);
         int index = found.index();
         if (index >= 0) {
             leaf.replace(index, element);
         } else {
             leaf.insert(-index - 1, element);
+            // Check whether the new element is the last one of the whole tree.
             if (found.isLastLeaf() && -index == leaf.count()) {
                 rightmost = leaf;
                 hasGrownAtEnd = true;
@@ -327,9 +344,12 @@ public final class BucketTree {
         changes++;
     }
 
-    /** Whether the key belongs to a bucket or a value, or does not exist. For writers. */
+    /**
+     * Whether the key belongs to a bucket or a value, or does not exist. Only for write
+     * transactions.
+     */
     public Kind kindOf(byte[] key, int keyLength) {
-        Descent found = descend(key, keyLength, true);
+        Descent found = descend(key, keyLength, /* mayBeBucket= */ true);
         if (found.index() < 0) {
             return Kind.MISSING;
         }
@@ -349,7 +369,7 @@ public final class BucketTree {
      * @throws DatabaseException.IncompatibleValue if it is the name of a bucket
      */
     public void delete(byte[] key, int keyLength) {
-        remove(descend(key, keyLength, false));
+        remove(descend(key, keyLength, /* mayBeBucket= */ false));
     }
 
     private void remove(Descent found) {
@@ -374,6 +394,10 @@ public final class BucketTree {
         changes++;
     }
 
+    /**
+     * Returns and forgets the nodes that may be too small. Also forgets the last leaf, which may
+     * get merged.
+     */
     List<PageNode> takeUnbalanced() {
         List<PageNode> taken =
                 unbalanced.isEmpty() ? Collections.emptyList() : new ArrayList<>(unbalanced);
@@ -412,7 +436,7 @@ public final class BucketTree {
 
     /** Creates an empty inline nested bucket. The caller must check that the name is free. */
     public BucketTree createChild(byte[] name) {
-        put(name, name.length, emptyInline(), true);
+        put(name, name.length, emptyInline(), /* isBucket= */ true);
         BucketTree child = created(pages, space());
         openChildren.put(name.clone(), child);
         return child;
@@ -425,22 +449,29 @@ public final class BucketTree {
             throw new IllegalStateException("no such bucket");
         }
         openChildren.remove(name);
-        remove(descend(name, name.length, true));
-        // The new parent needs the header even if the content did not change.
+        remove(descend(name, name.length, /* mayBeBucket= */ true));
+        // Load the root, so that the commit writes the bucket's header into the new parent even if
+        // the content did not change.
         child.rootNode();
         return child;
     }
 
     /** Attaches a detached tree under a name. */
     public void attachChild(byte[] name, BucketTree child) {
-        put(name, name.length, emptyInline(), true);
+        put(name, name.length, emptyInline(), /* isBucket= */ true);
         openChildren.put(name.clone(), child);
     }
 
     /** The value of an empty inline bucket, until the commit writes the real one. */
     private static byte[] emptyInline() {
         byte[] value = new byte[BucketHeader.SIZE + PageHeader.SIZE];
-        PageHeader.write(MemorySegment.ofArray(value), BucketHeader.SIZE, 0, PageHeader.LEAF, 0, 0);
+        PageHeader.write(
+                MemorySegment.ofArray(value),
+                BucketHeader.SIZE,
+                /* id= */ 0,
+                PageHeader.LEAF,
+                /* count= */ 0,
+                /* overflow= */ 0);
         return value;
     }
 
@@ -450,9 +481,9 @@ public final class BucketTree {
         if (child == null) {
             throw new IllegalStateException("no such bucket");
         }
-        child.freeAll(sink, 0);
+        child.freeAll(sink, /* nesting= */ 0);
         openChildren.remove(name);
-        remove(descend(name, name.length, true));
+        remove(descend(name, name.length, /* mayBeBucket= */ true));
     }
 
     private void freeAll(PageSink sink, int nesting) {
@@ -479,9 +510,9 @@ public final class BucketTree {
     void freePages(PageSink sink) {
         PageNode node = root;
         if (node != null) {
-            freeNode(node, sink, 0);
+            freeNode(node, sink, /* depth= */ 0);
         } else if (rootPage != INLINE) {
-            freePage(rootPage, sink, 0);
+            freePage(rootPage, sink, /* depth= */ 0);
         }
         rootPage = INLINE;
     }

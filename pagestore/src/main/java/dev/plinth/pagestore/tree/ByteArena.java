@@ -9,12 +9,12 @@ import java.util.List;
 
 /**
  * Holds the elements, keys and values that a write transaction has put, in native memory, until the
- * commit has stored them. It is append-only within a transaction, and {@link #reset} keeps the
- * chunks for the next one. Owned by the writer.
+ * commit has stored them. The memory consists of chunks. It is append-only within a transaction,
+ * and {@link #reset} keeps the chunks for the next one. Owned by the writer.
  *
- * <p>A <em>place</em> is a long that says where bytes are. A negative one is a position in the
- * arena. The sign distinguishes it from an offset in the mapping, the next 31 bits are the chunk,
- * and the low 32 bits are the offset in the chunk.
+ * <p>A <em>place</em> is a long that says where bytes are. A place that is not negative is an
+ * offset in the database file's memory mapping. A negative place is a position in the arena: the 31
+ * bits after the sign are the index of the chunk, and the low 32 bits are the offset in the chunk.
  */
 public final class ByteArena {
     private static final int FIRST_CHUNK_BYTES = 64 << 10;
@@ -30,6 +30,7 @@ public final class ByteArena {
     /** How many bytes of the current chunk are in use. */
     private long used;
 
+    /** The size of all chunks in bytes. */
     private long total;
 
     private record Chunk(Arena arena, MemorySegment segment) {}
@@ -80,7 +81,10 @@ public final class ByteArena {
         segments[current] = chunks.get(current).segment;
     }
 
-    /** Discards the content and frees memory above a limit. */
+    /**
+     * Discards the content. Keeps about as much memory as recent transactions have needed, and
+     * frees the rest.
+     */
     public void reset() {
         long needed = 0;
         for (int i = 0; i <= current && i < chunks.size(); i++) {

@@ -19,9 +19,10 @@ final class Descent {
     /** The child that was chosen in each branch, from {@link #lastNode} or the root downwards. */
     private final int[] path = new int[Pages.DEPTH_MAX];
 
+    /** Number of entries of {@link #path} that are in use. */
     private int steps;
 
-    /** The lowest node on the path; null if the root is not loaded. */
+    /** The lowest page on the path that is loaded as a node; null if the root is not loaded. */
     private @Nullable PageNode lastNode;
 
     private int index;
@@ -37,11 +38,13 @@ final class Descent {
         lastNode = node;
         Pages pages = tree.pages;
         MemorySegment map = pages.map();
-        // The branch element with the first key after the page, if it is known. It is the upper
-        // bound for estimating the key's position.
+        // The branch element that has the first key after the current page, if it is known. It is
+        // the upper bound for estimating the key's position in that page.
         long upper = NO_ELEMENT;
-        boolean estimates = KeyEstimate.suits(key, keyLength);
+        boolean usesEstimates = KeyEstimate.suits(key, keyLength);
         float estimate = KeyEstimate.NONE;
+        // The offset of the current page in the mapping, or CHANGED if only its node has the
+        // current elements.
         long page = node == null ? tree.rootOffset() : node.unchangedPage();
         for (int depth = 1;
                 node == null ? !PageHeader.isLeaf(map, page) : !node.isLeaf();
@@ -78,7 +81,7 @@ final class Descent {
                 TreeSearch.prefetch(map, page);
             }
             estimate =
-                    estimates && upper != NO_ELEMENT
+                    usesEstimates && upper != NO_ELEMENT
                             ? KeyEstimate.between(map, element, upper, key, keyLength)
                             : KeyEstimate.NONE;
         }
@@ -113,7 +116,7 @@ final class Descent {
         return isBucket;
     }
 
-    /** Whether no leaf of the tree comes after the key's. */
+    /** Whether no leaf of the tree comes after the key's leaf. */
     boolean isLastLeaf() {
         return isLastLeaf;
     }

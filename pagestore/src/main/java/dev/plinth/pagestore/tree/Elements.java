@@ -9,6 +9,11 @@ import java.lang.foreign.MemorySegment;
  * Reads and copies the elements of {@link LeafPage} and {@link BranchPage}. It accesses an element
  * as two longs instead of field by field, because each access to a memory segment costs bounds
  * checks, and a commit handles every element of every changed page.
+ *
+ * <p>A leaf element's first long has the flags in its low half and the key's position in its high
+ * half. Its second long has the sizes of the key and the value. A branch element's first long has
+ * the key's position in its low half and the key's size in its high half. Its second long is the
+ * child's page id.
  */
 final class Elements {
     /** The size of an element, which is the same in leaves and branches. */
@@ -43,10 +48,13 @@ final class Elements {
     }
 
     /**
-     * Copies adjacent elements to another page, and their keys and values to {@code data}. These
-     * take a single copy if they follow each other in the source, as in every page that bbolt or we
-     * have written.
+     * Copies adjacent elements to another page, with their data (keys and values). The data takes a
+     * single copy if it is contiguous in the source, as in every page that bbolt or we have
+     * written.
      *
+     * @param from offset of the first element in {@code source}
+     * @param to offset of the first element in {@code target}
+     * @param data offset in {@code target} at which the data begins
      * @return where the copied data ends in the target
      */
     static long copy(
@@ -57,6 +65,8 @@ final class Elements {
             MemorySegment target,
             long to,
             long data) {
+        // The source's data from start to end is not copied yet. Adding shift gives its offset in
+        // the target.
         long start = keyOffset(leaf, source, from);
         long end = start;
         long shift = data - start;
@@ -67,10 +77,12 @@ final class Elements {
             long second = source.get(Bytes.LONG, element + Long.BYTES);
             long key = element + (leaf ? first >>> 32 : first & LOW_HALF);
             if (key != end) {
+                // The source has a gap here. Copy the data before it.
                 MemorySegment.copy(source, start, target, start + shift, end - start);
                 shift += end - key;
                 start = key;
             }
+            // An element stores the position of its key relative to itself.
             long position = key + shift - copy;
             target.set(
                     Bytes.LONG,

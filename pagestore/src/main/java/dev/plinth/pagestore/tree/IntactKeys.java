@@ -15,10 +15,11 @@ public final class IntactKeys {
     private IntactKeys() {}
 
     /**
-     * The first key at or after {@code from} that only intact pages lead to; null if there is none.
+     * Returns the first key at or after {@code from} that can be reached through intact pages
+     * alone; null if there is none.
      */
     public static byte @Nullable [] first(BucketTree tree, byte[] from) {
-        return first(tree.pages, tree.rootOffset(), from, 0);
+        return first(tree.pages, tree.rootOffset(), from, /* depth= */ 0);
     }
 
     private static byte @Nullable [] first(Pages pages, long offset, byte[] from, int depth) {
@@ -32,7 +33,7 @@ public final class IntactKeys {
         int count = PageHeader.count(map, offset);
         for (int i = 0; i < count; i++) {
             if (i + 1 < count && Arrays.compareUnsigned(branchKey(map, offset, i + 1), from) <= 0) {
-                continue;
+                continue; // all keys of this child are less than "from"
             }
             long child;
             try {

@@ -9,9 +9,9 @@ import java.nio.ByteOrder;
 
 /**
  * Estimates where a key is in a B+tree page, so that the search in that page can start near it. The
- * estimate comes from the two branch keys that enclose the page. It reads all three as numbers and
- * interpolates. That is nearly exact for counters, revisions and times, and close for hashes and
- * random ids.
+ * estimate comes from the two branch keys that enclose the page. This class reads those two keys
+ * and the wanted key as numbers, and interpolates. That is nearly exact for counters, revisions and
+ * times, and close for hashes and random ids.
  */
 final class KeyEstimate {
     static final float NONE = -1;
@@ -21,7 +21,9 @@ final class KeyEstimate {
 
     private static final long HIGH_BITS = 0x8080_8080_8080_8080L;
 
-    /** Sets the high bit of each ASCII character that is not a control character. */
+    /**
+     * Adding this to eight ASCII characters sets the high bit of each one from the space upwards.
+     */
     private static final long PRINTABLE_CARRY = 0x6060_6060_6060_6060L;
 
     private static final ValueLayout.OfLong STORED_WORD =
@@ -40,6 +42,7 @@ final class KeyEstimate {
             return false;
         }
         long end = (long) KEY_WORD.get(key, keyLength - Long.BYTES);
+        // True unless all of the last eight bytes are ASCII characters from the space upwards.
         return (~end & (end + PRINTABLE_CARRY) & HIGH_BITS) != HIGH_BITS;
     }
 
@@ -47,7 +50,8 @@ final class KeyEstimate {
      * Returns how far the key is on the way from the lower key to the upper one, from 0 to 1, or
      * {@link #NONE}.
      *
-     * @param lower an element of a validated branch page, as is {@code upper}
+     * @param lower offset of the element with the lower key, in a validated branch page
+     * @param upper offset of the element with the upper key, in a validated branch page
      */
     static float between(MemorySegment map, long lower, long upper, byte[] key, int keyLength) {
         // A branch element begins with the position and the size of its key.
@@ -61,6 +65,8 @@ final class KeyEstimate {
         int lastWord = common - Long.BYTES;
         long lowerKey = lower + (lowerFields & 0xFFFF_FFFFL);
         long upperKey = upper + (upperFields & 0xFFFF_FFFFL);
+        // Skip the common prefix of the two keys, and interpolate in the next eight bytes. If fewer
+        // remain, use the last eight that all three keys have.
         int at = 0;
         while (true) {
             long low = map.get(STORED_WORD, lowerKey + at);
@@ -74,6 +80,9 @@ final class KeyEstimate {
         }
     }
 
+    /**
+     * Divides two unsigned numbers; {@link #NONE} unless {@code part} is less than {@code whole}.
+     */
     private static float share(long part, long whole) {
         if (Long.compareUnsigned(part, whole) >= 0) {
             return NONE;

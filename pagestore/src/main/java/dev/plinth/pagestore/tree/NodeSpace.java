@@ -13,7 +13,8 @@ import java.util.List;
 /**
  * The memory that all {@link PageNode}s of a write transaction share: the committed pages, and the
  * elements that the transaction has added. It also has the transaction's counters. A <em>place</em>
- * is an offset in the mapping or a position in the {@link ByteArena}.
+ * is a long that says where bytes are: either an offset in the file's memory mapping, or a position
+ * in the {@link ByteArena}, which holds the added elements.
  *
  * <p>A new element has the same form as one in a page, and its key and value follow it directly. So
  * a node reads and copies both kinds in the same way.
@@ -43,7 +44,8 @@ public final class NodeSpace {
 
     /** Stores a leaf element, and returns its place. */
     long leafElement(byte[] key, int keyLength, byte[] value, boolean isBucket) {
-        long place = withKey(key, keyLength, flags(isBucket), value.length, value.length);
+        long place =
+                storeElementAndKey(key, keyLength, flags(isBucket), value.length, value.length);
         long at = ByteArena.offset(place) + Elements.SIZE + keyLength;
         MemorySegment.copy(value, 0, arena.segment(place), ValueLayout.JAVA_BYTE, at, value.length);
         return place;
@@ -52,21 +54,24 @@ public final class NodeSpace {
     /** Stores a leaf element, and returns its place. */
     long leafElement(byte[] key, int keyLength, MemorySegment value, boolean isBucket) {
         int valueSize = (int) value.byteSize();
-        long place = withKey(key, keyLength, flags(isBucket), valueSize, valueSize);
+        long place = storeElementAndKey(key, keyLength, flags(isBucket), valueSize, valueSize);
         long at = ByteArena.offset(place) + Elements.SIZE + keyLength;
         MemorySegment.copy(value, 0, arena.segment(place), at, valueSize);
         return place;
     }
 
     /**
-     * Stores a leaf element with two numbers in place of its value: which source, and which value.
+     * Stores a leaf element whose value stays in {@code source}, and returns its place. Instead of
+     * the value, it stores the source's index in {@link #sources} and {@code number}.
      */
-    @SuppressWarnings("ReferenceEquality") // only saves a slot
+    @SuppressWarnings("ReferenceEquality") // a miss only lists a source twice
     long leafElement(byte[] key, ValueSource source, int number) {
         if (sources.isEmpty() || sources.getLast() != source) {
             sources.add(source);
         }
-        long place = withKey(key, key.length, IN_SOURCE_FLAG, source.length(number), Long.BYTES);
+        long place =
+                storeElementAndKey(
+                        key, key.length, IN_SOURCE_FLAG, source.length(number), Long.BYTES);
         long reference = (sources.size() - 1L) << 32 | Integer.toUnsignedLong(number);
         arena.segment(place)
                 .set(Bytes.LONG, ByteArena.offset(place) + Elements.SIZE + key.length, reference);
@@ -77,7 +82,11 @@ public final class NodeSpace {
         return isBucket ? LeafPage.BUCKET_FLAG : 0;
     }
 
-    private long withKey(byte[] key, int keyLength, int flags, int valueSize, int room) {
+    /**
+     * Stores a leaf element and its key, reserves {@code room} bytes after the key, and returns the
+     * element's place.
+     */
+    private long storeElementAndKey(byte[] key, int keyLength, int flags, int valueSize, int room) {
         long place = arena.reserve((long) Elements.SIZE + keyLength + room);
         MemorySegment target = arena.segment(place);
         long at = ByteArena.offset(place);
@@ -86,7 +95,10 @@ public final class NodeSpace {
         return place;
     }
 
-    /** Stores a branch element with a copy of the key at a place, and returns its own place. */
+    /**
+     * Stores a branch element with a copy of the key at {@code keyPlace}, and returns the element's
+     * place.
+     */
     long branchElement(long keyPlace, int keySize, long child) {
         long place = arena.reserve((long) Elements.SIZE + keySize);
         MemorySegment target = arena.segment(place);
@@ -106,6 +118,8 @@ public final class NodeSpace {
     /**
      * Copies an element whose value is in its source, like {@link Elements#copy}.
      *
+     * @param element offset of the element in {@code target}
+     * @param data offset of its key in {@code target}
      * @return where the value ends in the target
      */
     long copyFromSource(long place, MemorySegment target, long element, long data) {
@@ -113,7 +127,8 @@ public final class NodeSpace {
         long at = ByteArena.offset(place);
         int keySize = LeafPage.keySize(stored, at);
         int valueSize = LeafPage.valueSize(stored, at);
-        LeafPage.writeElement(target, element, 0, (int) (data - element), keySize, valueSize);
+        LeafPage.writeElement(
+                target, element, /* flags= */ 0, (int) (data - element), keySize, valueSize);
         MemorySegment.copy(stored, at + Elements.SIZE, target, data, keySize);
         long reference = stored.get(Bytes.LONG, at + Elements.SIZE + keySize);
         sources.get((int) (reference >>> 32)).copyTo((int) reference, target, data + keySize);

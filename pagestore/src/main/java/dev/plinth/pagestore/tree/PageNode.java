@@ -13,15 +13,16 @@ import org.jspecify.annotations.Nullable;
  * A branch or leaf page that a write transaction is modifying, like bbolt's {@code node}. It is a
  * list of <em>places</em>, one for each element. A place is a long that says where the element's
  * bytes are ({@link NodeSpace}). The elements stay where they are, with their keys and values: in
- * the mapping if they are committed, and in the transaction's {@link ByteArena} if they are new. So
- * loading a page copies nothing, a change only moves places, and {@link #write} copies each stretch
- * of unchanged elements at once.
+ * the file's memory mapping if they are committed, and in the transaction's {@link ByteArena} if
+ * they are new. So loading a page copies nothing, a change only moves places, and {@link #write}
+ * copies each stretch of unchanged elements at once.
  *
  * <p>The list is only made at the first change. Most branches never need it: their children move to
- * other pages but keep their first keys, so the commit copies the page and corrects these ids.
+ * other pages but keep their first keys, so the commit copies the page and corrects the children's
+ * page ids.
  */
 final class PageNode {
-    /** What {@link #unchangedPage} returns if there is none. */
+    /** What {@link #unchangedPage} returns once the node has its own list of elements. */
     static final long CHANGED = -1;
 
     private static final @Nullable PageNode[] NO_NODES = new @Nullable PageNode[0];
@@ -31,7 +32,10 @@ final class PageNode {
     /** Room for this many insertions, before the arrays of a loaded page must grow. */
     private static final int SPARE_CAPACITY = 2;
 
-    /** An element of this many pages is large: a leaf of its own adds at most an eighth to it. */
+    /**
+     * An element of at least this many pages is large: giving it a leaf of its own wastes at most
+     * an eighth of its size.
+     */
     private static final int LARGE_PAGES = 8;
 
     final NodeSpace space;
@@ -39,7 +43,10 @@ final class PageNode {
     private boolean leaf;
     private int count;
 
-    /** The place of each element. Like {@link #dataBytes}, only valid once they are listed. */
+    /**
+     * The place of each element. Like {@link #dataBytes}, it is only valid if {@link #isListed} is
+     * set.
+     */
     private long[] elements = NOT_LISTED;
 
     /** For each element of a branch, the node of its child if that is loaded. */
@@ -51,7 +58,10 @@ final class PageNode {
     /** Where the page that was loaded starts in the mapping. */
     private long offset;
 
-    /** Until this is set, the elements are those of that page. */
+    /**
+     * Whether {@link #elements} has been filled. Until then, the elements are read from the loaded
+     * page.
+     */
     private boolean isListed;
 
     private boolean hasNewLargeValue;
@@ -59,16 +69,22 @@ final class PageNode {
     /** The committed page that this node replaces; 0 if there is none. */
     long page;
 
-    /** Number of pages that it takes, including overflow pages. */
+    /** Number of pages that the committed page takes, including overflow pages. */
     long pages;
 
-    /** The page that the parent must point to, if the commit has left its element as it is. */
+    /**
+     * The page to which the commit has written this node, if the parent's element for it still has
+     * the old page id; otherwise 0. Writing the parent corrects that id.
+     */
     long movedTo;
 
-    /** The key under which the parent lists this node: its first key when it was loaded. */
-    private long nameInParent;
+    /**
+     * The place of the key under which the parent lists this node: its first key when it was
+     * loaded.
+     */
+    private long keyInParent;
 
-    private int nameInParentSize;
+    private int keyInParentSize;
 
     /** An element was deleted, so the commit must check whether the node is too small. */
     boolean unbalanced;
@@ -105,8 +121,8 @@ final class PageNode {
         node.count = count;
         node.offset = offset;
         if (count > 0) {
-            node.nameInParent = node.keyPlace(0);
-            node.nameInParentSize = node.keySize(0);
+            node.keyInParent = node.keyPlace(0);
+            node.keyInParentSize = node.keySize(0);
         }
         space.counters.nodes++;
         return node;
@@ -234,8 +250,8 @@ final class PageNode {
     }
 
     /**
-     * How many elements the node's committed page has, if the node begins with all of them;
-     * otherwise 0.
+     * Returns the number of elements of the node's committed page, if the node still begins with
+     * all of them; otherwise 0.
      */
     int unchangedPageElements() {
         listElements();
@@ -248,7 +264,10 @@ final class PageNode {
         return hasAll ? old : 0;
     }
 
-    /** The end of the elements that directly follow the one at {@code from} in its page. */
+    /**
+     * Returns the end (exclusive, at most {@code limit}) of the stretch that starts at index {@code
+     * from}. The elements of a stretch are still adjacent in their page.
+     */
     private int endOfStretch(int from, int limit) {
         int end = from + 1;
         while (end < limit && elements[end] == elements[end - 1] + Elements.SIZE) {
@@ -259,6 +278,7 @@ final class PageNode {
 
     /** An estimate of how many pages this node and those below it will take. */
     long estimatePages(double fillPercent) {
+        // An unchanged node of one page stays one page, so its size is not needed.
         long bytes = isListed || pages > 1 ? serializedBytes() : 0;
         int pageSize = space.pages.pageSize();
         long result = bytes < pageSize ? 1 : 1 + (long) (bytes / (pageSize * fillPercent));
@@ -274,8 +294,8 @@ final class PageNode {
     }
 
     /**
-     * Finds the first element that is not less than the key. Returns {@code -(insertion point) - 1}
-     * if none is equal.
+     * Returns the index of the element with this key, or {@code -(insertion point) - 1} if there is
+     * none.
      */
     int search(byte[] key, int keyLength) {
         int low = 0;
@@ -300,6 +320,7 @@ final class PageNode {
             return BranchPage.search(space.pages.map(), offset, key, keyLength);
         }
         int index = search(key, keyLength);
+        // Without an equal key, take the child before the insertion point, or the first child.
         return index >= 0 ? index : Math.max(0, -index - 2);
     }
 
@@ -328,7 +349,7 @@ final class PageNode {
             if (nodes[middle] == child) {
                 return middle;
             }
-            int order = compareKey(middle, child.nameInParent, child.nameInParentSize);
+            int order = compareKey(middle, child.keyInParent, child.keyInParentSize);
             if (order < 0) {
                 low = middle + 1;
             } else {
@@ -344,15 +365,17 @@ final class PageNode {
         throw new IllegalStateException("node of page " + child.page + " is not in its parent");
     }
 
-    /** Compares two nodes of the same level by their first keys when loaded. */
+    /**
+     * Compares two nodes of the same level by the first keys that they had when they were loaded.
+     */
     static int compareNames(PageNode left, PageNode right) {
         return Bytes.compare(
-                left.space.segment(left.nameInParent),
-                NodeSpace.offset(left.nameInParent),
-                left.nameInParentSize,
-                right.space.segment(right.nameInParent),
-                NodeSpace.offset(right.nameInParent),
-                right.nameInParentSize);
+                left.space.segment(left.keyInParent),
+                NodeSpace.offset(left.keyInParent),
+                left.keyInParentSize,
+                right.space.segment(right.keyInParent),
+                NodeSpace.offset(right.keyInParent),
+                right.keyInParentSize);
     }
 
     /** The child's node. Loads it on first use. */
@@ -366,7 +389,11 @@ final class PageNode {
         return child;
     }
 
-    /** Inserts the element at a place. In a branch, its child is not loaded. */
+    /**
+     * Inserts an element at {@code index}. In a branch, the new element's child is not loaded.
+     *
+     * @param element the element's place
+     */
     void insert(int index, long element) {
         listElements();
         ensureCapacity(count + 1);
@@ -381,7 +408,7 @@ final class PageNode {
         set(index, element);
     }
 
-    /** Like {@link #insert}, in place of another element. */
+    /** Replaces the element at {@code index} with the one whose place is {@code element}. */
     void replace(int index, long element) {
         listElements();
         dataBytes -= dataBytes(index);
@@ -437,7 +464,7 @@ final class PageNode {
     }
 
     /** Replaces this node's content with that of its only child. */
-    void becomeOnlyChild(PageNode child) {
+    void replaceWithOnlyChild(PageNode child) {
         child.listElements();
         isListed = true;
         leaf = child.leaf;
@@ -462,14 +489,23 @@ final class PageNode {
     /**
      * Writes the elements {@code [from, to)} as one page.
      *
+     * @param start offset of the page in {@code target}
+     * @param id the page id for the header
+     * @param overflow the number of overflow pages for the header
      * @return number of bytes written
      */
     long write(MemorySegment target, long start, int from, int to, long id, long overflow) {
         listElements();
-        int width = to - from;
+        int elementCount = to - from;
         PageHeader.write(
-                target, start, id, leaf ? PageHeader.LEAF : PageHeader.BRANCH, width, overflow);
-        long data = LeafPage.element(start, width);
+                target,
+                start,
+                id,
+                leaf ? PageHeader.LEAF : PageHeader.BRANCH,
+                elementCount,
+                overflow);
+        // Keys and values begin after the last element.
+        long data = LeafPage.element(start, elementCount);
         for (int i = from; i < to; ) {
             long place = elements[i];
             long element = LeafPage.element(start, i - from);
@@ -489,8 +525,8 @@ final class PageNode {
     }
 
     /** Whether the node's first key is still the one under which its parent lists it. */
-    boolean hasItsFirstKey() {
-        return count > 0 && keyPlace(0) == nameInParent;
+    boolean keepsFirstKey() {
+        return count > 0 && keyPlace(0) == keyInParent;
     }
 
     /** Whether {@link #copy} may write the node: it is unchanged, and no rule would split it. */

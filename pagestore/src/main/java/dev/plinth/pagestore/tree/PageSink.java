@@ -8,7 +8,7 @@ import java.lang.foreign.MemorySegment;
  */
 public interface PageSink {
     /**
-     * Allocates a run of pages and a buffer for its content, which is initially undefined.
+     * Allocates a run of adjacent pages and a buffer for its content, which is initially undefined.
      *
      * @return the id of the first page
      */
@@ -20,6 +20,8 @@ public interface PageSink {
     /** Offset of that run in {@link #buffer}. */
     long bufferOffset();
 
-    /** Marks a run of the committed state as unused in the next one. */
+    /**
+     * Marks a run of pages of the committed state as free in the state that this commit creates.
+     */
     void free(long page, long pages);
 }

@@ -20,17 +20,19 @@ public final class Rearrangement {
     }
 
     /**
-     * Makes the commit move all pages at or after {@code cut} that are on the path to a key. For
-     * that, it only loads them as nodes: {@code Spill} writes every loaded node to new pages.
+     * Makes the commit move those pages on the path from the root to a key whose ids are at least
+     * {@code cut}. For that, it only loads them as nodes: {@code Spill} writes every loaded node to
+     * new pages.
      *
-     * @param placeable whether a run of the given length fits below the cut
+     * @param cut the page id from which on the file is to be emptied
+     * @param placeable whether the given number of adjacent pages fits below the cut
      * @return number of pages that will move
      */
     public long relocate(byte[] key, long cut, LongPredicate placeable) {
         if (tree.isInline()) {
             return 0;
         }
-        int depth = deepestFrom(cut, key);
+        int depth = deepestLevelAtOrAfter(cut, key);
         if (depth < 0) {
             return 0;
         }
@@ -45,12 +47,12 @@ public final class Rearrangement {
         }
         for (int level = 0; level < depth && !node.isLeaf(); level++) {
             int index = node.searchChild(key, key.length);
-            boolean known = node.childNode(index) != null;
-            if (!known && !placeable.test(pages.runLength(pages.locate(node.child(index))))) {
+            boolean wasLoaded = node.childNode(index) != null;
+            if (!wasLoaded && !placeable.test(pages.runLength(pages.locate(node.child(index))))) {
                 break;
             }
             node = node.readChild(index);
-            moved += !known && node.page >= cut ? node.pages : 0;
+            moved += !wasLoaded && node.page >= cut ? node.pages : 0;
         }
         tree.setChanged();
         return moved;
@@ -70,6 +72,7 @@ public final class Rearrangement {
         }
         PageNode parent = tree.rootNode();
         int index = parent.searchChild(key, key.length);
+        // Descend to the parent of the key's leaf.
         for (int depth = 0; !isUnchangedLeaf(parent, index); depth++) {
             PageNode child = parent.childNode(index);
             if (child != null && child.isLeaf()) {
@@ -104,10 +107,10 @@ public final class Rearrangement {
     }
 
     /**
-     * The level of the lowest page on the path that is at or after {@code cut}; -1 if there is
-     * none.
+     * Returns the level of the deepest page on the path to the key whose id is at least {@code
+     * cut}; -1 if there is none. The root has level 0.
      */
-    private int deepestFrom(long cut, byte[] key) {
+    private int deepestLevelAtOrAfter(long cut, byte[] key) {
         MemorySegment map = pages.map();
         int deepest = -1;
         long page = tree.rootPage();

@@ -41,7 +41,7 @@ final class Rebalance {
         }
     }
 
-    /** Marks the node as balanced if it needs no merge. Returns whether that is so. */
+    /** Marks the node as balanced if it needs no merge. Returns whether it has done so. */
     private boolean settleIfLargeEnough(PageNode node) {
         int keysMin = node.isLeaf() ? 1 : 2;
         if (node.serializedBytes() <= thresholdBytes || node.count() <= keysMin) {
@@ -80,7 +80,7 @@ final class Rebalance {
                 return;
             }
             PageNode child = node.readChild(0);
-            node.becomeOnlyChild(child);
+            node.replaceWithOnlyChild(child);
             drop(child, sink);
         }
     }
@@ -100,7 +100,11 @@ final class Rebalance {
         removeFrom(parent, leftIndex + 1, right);
     }
 
-    /** A small node is harmless, so a damaged neighbour need not fail the commit. */
+    /**
+     * Loads a child, and returns false if it is damaged. The caller then skips the merge, because a
+     * small node is harmless and no reason to fail the commit. In a file without checksums, damage
+     * is still thrown.
+     */
     private boolean isReadable(PageNode parent, int index) {
         try {
             var _ = parent.readChild(index);

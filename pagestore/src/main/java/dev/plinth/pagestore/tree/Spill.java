@@ -9,8 +9,8 @@ import java.util.Map;
  * Writes the changed nodes of a bucket to new pages during a commit, which bbolt calls spilling.
  * The order is children before parents, left before right, and nested buckets (sorted by name)
  * before the bucket itself. {@link Split} divides each node according to the fill level. Each piece
- * gets its own run of pages, and the parent lists the pieces instead of the old page. If the root
- * is split, it gets a new root above it.
+ * gets its own page, with overflow pages if necessary, and the parent lists the pieces instead of
+ * the old page. If the root is split, it gets a new root above it.
  *
  * <p>Pages are allocated in the same order as in bbolt. So with the array freelist, the files are
  * identical, byte for byte.
@@ -42,7 +42,7 @@ final class Spill {
             BucketTree parent, byte[] name, BucketTree child, PageSink sink) {
         if (isInlineable(child)) {
             child.freePages(sink);
-            parent.put(name, name.length, inlineValue(child), true);
+            parent.put(name, name.length, inlineValue(child), /* isBucket= */ true);
             return;
         }
         run(child, sink);
@@ -50,13 +50,13 @@ final class Spill {
             byte[] header = new byte[BucketHeader.SIZE];
             MemorySegment segment = MemorySegment.ofArray(header);
             BucketHeader.write(segment, 0, child.rootPage(), child.sequence());
-            parent.put(name, name.length, header, true);
+            parent.put(name, name.length, header, /* isBucket= */ true);
         }
     }
 
     /**
-     * Whether the tree is a single leaf without nested buckets that fills at most a quarter of a
-     * page.
+     * Whether the bucket can be stored inline, in its value in the parent bucket. For that, its
+     * tree must be a single leaf that has no nested buckets and fills at most a quarter of a page.
      */
     private static boolean isInlineable(BucketTree tree) {
         PageNode root = tree.root();
@@ -80,12 +80,21 @@ final class Spill {
         ByteArena arena = tree.space().arena;
         long place = arena.reserve(bytes);
         MemorySegment value = arena.segment(place).asSlice(ByteArena.offset(place), bytes);
-        BucketHeader.write(value, 0, 0, tree.sequence());
-        root.write(value, BucketHeader.SIZE, 0, root.count(), 0, 0);
+        BucketHeader.write(value, 0, 0, tree.sequence()); // root page 0 means inline
+        root.write(
+                value,
+                BucketHeader.SIZE,
+                /* from= */ 0,
+                root.count(),
+                /* id= */ 0,
+                /* overflow= */ 0);
         return value;
     }
 
+    /** Writes all loaded nodes of the tree, and returns the new root page. */
     private long spillRoot(PageNode root) {
+        // A growing end is the last node of a level, in a tree that got a key after all others.
+        // Split has special rules for it.
         boolean isGrowingEnd = tree.hasGrownAtEnd();
         PageNode top = root;
         while (true) {
@@ -93,12 +102,12 @@ final class Spill {
             if (top.isCopyable()) {
                 return copy(top);
             }
-            int[] ends = split.pieces(top, 0, isGrowingEnd);
-            release(top);
+            int[] ends = split.pieces(top, /* start= */ 0, isGrowingEnd);
+            freeOldPage(top);
             if (ends.length == 1) {
                 return write(top, 0, top.count());
             }
-            PageNode newRoot = PageNode.empty(space, false);
+            PageNode newRoot = PageNode.empty(space, /* leaf= */ false);
             int from = 0;
             for (int to : ends) {
                 newRoot.insert(newRoot.count(), elementFor(top, from, write(top, from, to)));
@@ -132,16 +141,17 @@ final class Spill {
             child.movedTo = copy(child);
             return index;
         }
+        // The elements before "from" stay in their committed page, which is then not freed.
         int from = split.keptElements(child, isGrowingEnd);
         if (from == 0) {
-            release(child);
+            freeOldPage(child);
         }
         int last = index;
         for (int to : split.pieces(child, from, isGrowingEnd)) {
             long page = write(child, from, to);
             if (from > 0) {
                 parent.insert(++last, elementFor(child, from, page));
-            } else if (child.hasItsFirstKey()) {
+            } else if (child.keepsFirstKey()) {
                 child.movedTo = page;
             } else {
                 parent.replace(index, elementFor(child, from, page));
@@ -156,25 +166,27 @@ final class Spill {
     private long elementFor(PageNode node, int from, long page) {
         // An empty node has no first key.
         return node.count() == 0
-                ? space.branchElement(0, 0, page)
+                ? space.branchElement(/* keyPlace= */ 0, /* keySize= */ 0, page)
                 : space.branchElement(node.keyPlace(from), node.keySize(from), page);
     }
 
+    /** Writes an unchanged node as a copy of its committed page, and returns the new page. */
     private long copy(PageNode node) {
-        release(node);
+        freeOldPage(node);
         long page = sink.allocate(1);
         node.copy(sink.buffer(), sink.bufferOffset(), page);
         space.counters.spills++;
         return page;
     }
 
-    private void release(PageNode node) {
+    private void freeOldPage(PageNode node) {
         if (node.page != 0) {
             sink.free(node.page, node.pages);
             node.page = 0;
         }
     }
 
+    /** Writes the node's elements {@code [from, to)} to new pages, and returns the first page. */
     private long write(PageNode node, int from, int to) {
         long bytes = node.serializedBytes(from, to);
         int pageSize = tree.pages.pageSize();

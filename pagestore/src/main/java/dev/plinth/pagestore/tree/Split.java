@@ -16,8 +16,8 @@ import java.util.Arrays;
  * <ul>
  *   <li>If the tree has grown at its end, the last node of each level is divided into full pages,
  *       because ascending keys never return to them.
- *   <li>Elsewhere, a leaf that has received a value of many pages keeps only one such value in each
- *       piece. Otherwise, every put would copy up to three of its neighbours.
+ *   <li>Elsewhere, a leaf that has received a large value, one of many pages, keeps only one such
+ *       value in each piece. Otherwise, every put would copy up to three neighbouring values.
  * </ul>
  */
 final class Split {
@@ -31,6 +31,8 @@ final class Split {
     private final int pageSize;
     private final long thresholdBytes;
     private final boolean followsBbolt;
+
+    /** Whether the two additional rules of the class comment apply. */
     private final boolean adapts;
 
     Split(BucketTree tree) {
@@ -42,8 +44,9 @@ final class Split {
     }
 
     /**
-     * How many elements at the start of a leaf stay in their committed page: all that it has, or
-     * none. They stay if they are unchanged and so large that a copy would save no space.
+     * Returns how many elements at the start of a leaf stay in their committed page: either all
+     * elements of that page, or none. They stay if they are unchanged and so large that a copy
+     * would save no space.
      *
      * @param isGrowingEnd whether the node is the last of its level, in a tree that has grown there
      */
@@ -55,6 +58,8 @@ final class Split {
         if (old == 0 || old == node.count()) {
             return 0;
         }
+        // At a growing end, the elements must take more than a page on average. Elsewhere, the last
+        // old element and the first new one must both be large.
         boolean isKept =
                 isGrowingEnd
                         ? old >= KEYS_MIN && node.pages > old
@@ -92,6 +97,7 @@ final class Split {
                 break;
             }
             rest -= node.serializedBytes(from, to) - PageHeader.SIZE;
+            // Always leave room for the last end.
             if (pieces + 1 == ends.length) {
                 ends = Arrays.copyOf(ends, ends.length * 2);
             }
@@ -102,6 +108,7 @@ final class Split {
         return pieces == ends.length ? ends : Arrays.copyOf(ends, pieces);
     }
 
+    /** Returns the end (exclusive) of the piece that starts at {@code from}, by the basic rule. */
     private static int endByFill(PageNode node, int from, long threshold) {
         int last = node.count() - KEYS_MIN - 1;
         long bytes = PageHeader.SIZE;

@@ -1,8 +1,9 @@
 package dev.plinth.pagestore.tree;
 
 /**
- * Counts what a transaction does to its trees. Owned by the transaction; the commit adds the times.
- * {@code TransactionStats} explains the numbers that it reports.
+ * Counts what a transaction does to its trees. The transaction owns the counters, and its commit
+ * adds the durations. {@code TransactionStats} reports and explains the fields that have no comment
+ * here.
  */
 public final class TreeCounters {
     public long pageCount;
@@ -21,7 +22,10 @@ public final class TreeCounters {
     /** How often a put or delete has searched from the root. */
     public long descents;
 
-    /** How many stretches of elements the commit has copied into pages. */
+    /**
+     * How many copies the commit has made to fill pages. Adjacent unchanged elements take one copy
+     * together.
+     */
     public long copies;
 
     public void add(TreeCounters other) {

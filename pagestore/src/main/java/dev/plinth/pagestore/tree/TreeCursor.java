@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Each move returns whether it found an element. It moves like bbolt's cursor. At the end,
  * {@link #next} fails and the cursor stays on the last element. At the start, {@link #previous}
  * fails and it stays on the first. A seek past the last key leaves it after the last element.
- * Unlike bbolt's, it copes with changes to the tree: it remembers its key and finds its position
- * again before the next step. So after a deletion, next always moves to the successor of the
- * deleted key, and previous to the predecessor.
+ * Unlike bbolt's cursor, it copes with changes to the tree: it remembers its key and finds its
+ * position again before the next step. So after a deletion, {@link #next} always moves to the
+ * successor of the deleted key, and {@link #previous} to its predecessor.
  */
 public final class TreeCursor {
     private final BucketTree tree;
@@ -30,6 +30,9 @@ public final class TreeCursor {
     private final @Nullable ScanWindow window;
     private final @Nullable LongConsumer entered;
 
+    // The path, with one entry for each level from the root down: the node if the page is loaded as
+    // one, otherwise the page's offset in the mapping, and the index of the chosen element. The
+    // first "depth" entries are in use.
     private @Nullable PageNode[] nodes = new @Nullable PageNode[6];
     private long[] offsets = new long[6];
     private int[] indexes = new int[6];
@@ -38,7 +41,10 @@ public final class TreeCursor {
     /** Whether the cursor is on a readable element. */
     private boolean onElement;
 
-    /** The leaf of the element, if it is loaded as a node. Saves each access a look at the path. */
+    /**
+     * The leaf of the element, if it is loaded as a node. With it, an access to the element need
+     * not look up the node in the path.
+     */
     private @Nullable PageNode leaf;
 
     /** Offset of the element in the mapping, if its page is not loaded as a node. */
@@ -64,7 +70,7 @@ public final class TreeCursor {
 
     /** Creates a cursor without a position. */
     public TreeCursor(BucketTree tree) {
-        this(tree, null, null);
+        this(tree, /* window= */ null, /* entered= */ null);
     }
 
     /**
@@ -120,13 +126,13 @@ public final class TreeCursor {
         if (indexes[top] < count(top)) {
             return arrive();
         }
-        int behind = indexes[top];
+        int pastEnd = indexes[top];
         if (stepForward()) {
             return true;
         }
         // Stay after the last element, so that previous() returns to it.
-        indexes[depth - 1] = Math.max(behind, count(depth - 1));
-        keep(target, length);
+        indexes[depth - 1] = Math.max(pastEnd, count(depth - 1));
+        rememberKey(target, length);
         return false;
     }
 
@@ -147,6 +153,7 @@ public final class TreeCursor {
         }
         if (isStale()) {
             boolean found = seek(key, keyLength);
+            // If the key is gone, the seek has already moved to its successor, if there is one.
             if (!found || !exact) {
                 return found;
             }
@@ -164,6 +171,10 @@ public final class TreeCursor {
         return stepBack();
     }
 
+    /**
+     * Whether the tree has changed since the cursor reached its key. Only a tree with a {@code
+     * space} is writable.
+     */
     private boolean isStale() {
         return tree.space != null && changesSeen != tree.changes() && keyLength >= 0;
     }
@@ -195,7 +206,7 @@ public final class TreeCursor {
                 level--;
             }
             if (level < 0) {
-                first();
+                first(); // there is no previous element, so stay on the first one
                 stepsInLeaf = 0;
                 onElement = false;
                 return false;
@@ -209,6 +220,7 @@ public final class TreeCursor {
         }
     }
 
+    /** Makes the element at the end of the path the current one. Always returns true. */
     private boolean arrive() {
         onElement = true;
         int top = depth - 1;
@@ -219,12 +231,12 @@ public final class TreeCursor {
         if (tree.space == null) {
             stepsInLeaf = PageHeader.count(map, offsets[top]) - 1 - indexes[top];
         } else {
-            keepCurrent();
+            rememberCurrentKey();
         }
         return true;
     }
 
-    private void keepCurrent() {
+    private void rememberCurrentKey() {
         int length = keySize();
         if (key.length < length) {
             key = new byte[Math.max(length, 64)];
@@ -234,7 +246,7 @@ public final class TreeCursor {
         changesSeen = tree.changes();
     }
 
-    private void keep(byte[] target, int length) {
+    private void rememberKey(byte[] target, int length) {
         if (tree.space != null) {
             key = Arrays.copyOf(target, Math.max(length, 64));
             keyLength = length;
@@ -273,7 +285,7 @@ public final class TreeCursor {
         PageNode node = nodes[top];
         if (node == null) {
             long element = BranchPage.element(offsets[top], indexes[top]);
-            push(null, locate(BranchPage.child(map, element)));
+            push(/* node= */ null, locate(BranchPage.child(map, element)));
             return;
         }
         PageNode child = node.childNode(indexes[top]);
@@ -318,6 +330,7 @@ public final class TreeCursor {
         return depth > 0;
     }
 
+    /** The memory that {@link #keyOffset} and {@link #valueOffset} refer to. */
     public MemorySegment segment() {
         PageNode node = leaf;
         return node != null ? node.space.segment(node.place(indexes[depth - 1])) : map;

@@ -10,10 +10,10 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds keys in the committed pages of a tree. Allocates nothing; any thread.
+ * Finds keys in the committed pages of a tree. It allocates nothing, and any thread may use it.
  *
- * <p>Each level costs a bit test and a search, which starts at a {@link KeyEstimate} if there is
- * one. Pages are only validated on their first use.
+ * <p>Pages are only validated on their first use. After that, each level costs the test of a bit
+ * that records the validation, and a search, which starts at a {@link KeyEstimate} if there is one.
  */
 public final class TreeSearch {
     public static final long NOT_FOUND = -1;
@@ -21,7 +21,7 @@ public final class TreeSearch {
     private static final long NO_ELEMENT = -1;
     private static final int CACHE_LINE_BYTES = 64;
 
-    /** The header and 23 elements. Even the smallest page is longer. */
+    /** This covers the header and 23 elements. Even the smallest page is longer. */
     private static final int PREFETCH_BYTES = 6 * CACHE_LINE_BYTES;
 
     private TreeSearch() {}
@@ -33,7 +33,7 @@ public final class TreeSearch {
      * @return the offset of the leaf element with this key, or {@link #NOT_FOUND}
      */
     public static long find(Pages pages, long offset, byte[] key, int keyLength) {
-        return find(pages, offset, key, keyLength, null);
+        return find(pages, offset, key, keyLength, /* entered= */ null);
     }
 
     /**
@@ -44,9 +44,10 @@ public final class TreeSearch {
     public static long find(
             Pages pages, long offset, byte[] key, int keyLength, @Nullable LongConsumer entered) {
         MemorySegment map = pages.map();
-        boolean estimates = KeyEstimate.suits(key, keyLength);
+        boolean usesEstimates = KeyEstimate.suits(key, keyLength);
         float estimate = KeyEstimate.NONE;
-        // The branch element with the first key after the page. The tree's last pages have none.
+        // The branch element that has the first key after the current page. The last page of a
+        // level has none.
         long upper = NO_ELEMENT;
         long page = offset;
         for (int depth = 1; !PageHeader.isLeaf(map, page); depth++) {
@@ -60,7 +61,7 @@ public final class TreeSearch {
                 throw tooDeep(pages, page);
             }
             prefetch(map, page);
-            if (estimates && upper != NO_ELEMENT) {
+            if (usesEstimates && upper != NO_ELEMENT) {
                 estimate = KeyEstimate.between(map, element, upper, key, keyLength);
             }
         }

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * A bucket as a sorted map. It is valid as long as its bucket, and the same threads may use it. The
  * keys and values that it returns are copies, so they outlive the transaction.
  *
- * <p>Reads pass over nested buckets. Changes throw the same exceptions as those of {@link Bucket},
- * for example for a key of zero bytes.
+ * <p>Reads skip nested buckets. Changes throw the same exceptions as those of {@link Bucket}, for
+ * example for a key of zero bytes.
  *
  * @param <K> the type of the keys
  * @param <V> the type of the values
@@ -34,8 +34,8 @@ public final class BucketMap<K, V> {
     }
 
     /**
-     * A view of the top-level bucket with this name in UTF-8. A write transaction creates the
-     * bucket if it does not exist.
+     * A view of the top-level bucket with this name, which is stored as UTF-8. A write transaction
+     * creates the bucket if it does not exist.
      *
      * @throws DatabaseException.BucketNotFound if a read transaction has no such bucket
      */
@@ -96,6 +96,7 @@ public final class BucketMap<K, V> {
 
     /** All entries in ascending order. The result can be narrowed and reversed. */
     public Entries<K, V> entries() {
-        return new Entries<>(this, new byte[0], null, false);
+        return new Entries<>(
+                this, /* start= */ new byte[0], /* end= */ null, /* isReversed= */ false);
     }
 }

@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.function.Function;
 
 /**
- * Converts keys or values to bytes and back. Any thread.
+ * Converts keys or values to bytes and back. Any thread may use a codec.
  *
  * <p>A bucket sorts its keys as unsigned bytes, so a codec for keys decides their order. The codecs
  * here keep the natural order of their types. They throw {@link IllegalArgumentException} for bytes
@@ -56,7 +56,10 @@ public final class Codec<T> {
         return new Codec<>(encoder, decoder);
     }
 
-    /** A codec for another type, which is stored and sorted as this one. */
+    /**
+     * A codec for another type, whose values are converted to this codec's type, and are stored and
+     * sorted as that type.
+     */
     public <U> Codec<U> map(Function<U, T> toStored, Function<T, U> fromStored) {
         return of(toStored.andThen(encoder), decoder.andThen(fromStored));
     }
@@ -85,6 +88,7 @@ public final class Codec<T> {
 
     private static String decodeString(byte[] bytes) {
         String text = new String(bytes, UTF_8);
+        // The JDK decodes invalid bytes as U+FFFD, but a valid string may contain that too.
         if (text.indexOf('\uFFFD') >= 0 && !Arrays.equals(text.getBytes(UTF_8), bytes)) {
             throw new IllegalArgumentException("expected a string, but found invalid UTF-8");
         }
@@ -99,7 +103,10 @@ public final class Codec<T> {
         return ByteBuffer.wrap(bytes);
     }
 
-    /** The bits of a negative double grow with its magnitude, which is the wrong direction. */
+    /**
+     * Inverts all bits of a negative double except the sign, so that the longs sort like the
+     * doubles. As they are, the bits grow with the magnitude. Applying this twice restores them.
+     */
     private static long mirrorNegative(long bits) {
         return bits < 0 ? bits ^ Long.MAX_VALUE : bits;
     }

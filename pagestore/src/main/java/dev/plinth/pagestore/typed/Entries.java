@@ -65,6 +65,8 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
     /** The entries whose key's bytes begin with those of the prefix. */
     public Entries<K, V> withPrefix(K prefix) {
         byte[] bytes = encode(prefix);
+        // The range ends at the prefix without its trailing 0xFF bytes, with its last byte
+        // increased. If nothing is left of the prefix, there is no upper bound.
         int length = bytes.length;
         while (length > 0 && bytes[length - 1] == (byte) 0xFF) {
             length--;
@@ -102,14 +104,15 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
 
     /** A sequential stream. */
     public Stream<Map.Entry<K, V>> stream() {
-        return StreamSupport.stream(spliterator(), false);
+        return StreamSupport.stream(spliterator(), /* parallel= */ false);
     }
 
-    /** Returns a copy, because the bytes may be an array that the caller reuses. */
+    /** Encodes a key. Returns a copy, because the bytes may be an array that the caller reuses. */
     private byte[] encode(K key) {
         return map.keys.encode(key).clone();
     }
 
+    /** Returns the least key that is greater than this one, by appending a zero byte. */
     private static byte[] successor(byte[] key) {
         return Arrays.copyOf(key, key.length + 1);
     }
@@ -136,6 +139,7 @@ public final class Entries<K, V> implements Iterable<Map.Entry<K, V>> {
         /** The key and the value that {@link #hasNext} has read ahead. */
         private Map.@Nullable Entry<byte[], byte[]> ahead;
 
+        /** The key that {@link #next} has returned last; null if there is none to remove. */
         private byte @Nullable [] removable;
 
         @Override

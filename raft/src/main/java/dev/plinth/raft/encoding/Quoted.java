@@ -3,7 +3,10 @@ package dev.plinth.raft.encoding;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
-/** Text in double quotes with Go's escape sequences, as etcd's raft logs show opaque bytes. */
+/**
+ * Formats bytes as text in double quotes with Go's escape sequences, as etcd's raft logs show
+ * opaque bytes.
+ */
 public final class Quoted {
     private Quoted() {}
 
@@ -63,6 +66,8 @@ public final class Quoted {
     /** Length of the valid UTF-8 sequence at a position; 0 if there is none. */
     private static int sequenceLength(byte[] bytes, int at) {
         int first = bytes[at] & 0xff;
+        // The first byte gives the length. 0x80 to 0xc1, and bytes above 0xf4, never start a
+        // sequence.
         int length = first < 0x80 ? 1 : (first >= 0xf0 ? 4 : (first >= 0xe0 ? 3 : 2));
         if ((first >= 0x80 && (first < 0xc2 || first > 0xf4)) || at + length > bytes.length) {
             return 0;
@@ -75,6 +80,7 @@ public final class Quoted {
             }
             c = (c << 6) | (next & 0x3f);
         }
+        // Reject needlessly long encodings, values beyond Unicode, and surrogates.
         boolean overlong = (length == 3 && c < 0x800) || (length == 4 && c < 0x10000);
         return overlong || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) ? 0 : length;
     }

@@ -1,10 +1,11 @@
 package dev.plinth.raft.encoding;
 
 /**
- * Varint encoding of protobuf on plain arrays. Writers return the position after what they wrote.
- * Sizes are exact, so a caller needs only one allocation.
+ * Writes protobuf varints and fields into plain arrays. The {@code put} methods return the position
+ * after what they wrote. Sizes are exact, so a caller needs only one allocation.
  */
 public final class Wire {
+    // Protobuf's wire types.
     public static final int VARINT = 0;
     public static final int FIXED64 = 1;
     public static final int LENGTH_DELIMITED = 2;
@@ -14,7 +15,7 @@ public final class Wire {
 
     /**
      * The size of a varint in bytes. Each byte holds 7 of the value's significant bits, of which
-     * there is at least one.
+     * there is at least one. The formula divides their number by 7, rounding up.
      */
     public static int varintSize(long value) {
         return (70 - Long.numberOfLeadingZeros(value | 1)) / 7;

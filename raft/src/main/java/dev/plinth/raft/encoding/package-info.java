@@ -1,4 +1,7 @@
-/** Unsigned numbers, varints and quoted text, as etcd's raft library has them. Not exported. */
+/**
+ * Unsigned numbers, varints and quoted text, in the formats of etcd's raft library. The module does
+ * not export this package.
+ */
 @NullMarked
 package dev.plinth.raft.encoding;
 

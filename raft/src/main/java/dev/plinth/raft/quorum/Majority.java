@@ -5,7 +5,7 @@ import java.util.function.LongUnaryOperator;
 
 /**
  * Computes what a majority of one set of members has acknowledged or decided. While the members
- * change, there can be two such sets.
+ * change, a <em>joint configuration</em> has two such sets, its halves.
  *
  * <p>Takes a quadratic number of comparisons and allocates nothing. Sorting would only be faster
  * with more than about a dozen members.
@@ -38,14 +38,14 @@ public final class Majority {
         for (int i = 0; i < members.size(); i++) {
             long candidate = acknowledged.applyAsLong(members.get(i));
             if (Long.compareUnsigned(candidate, committed) > 0
-                    && atLeast(members, acknowledged, candidate) >= quorum) {
+                    && countAtLeast(members, acknowledged, candidate) >= quorum) {
                 committed = candidate;
             }
         }
         return committed;
     }
 
-    private static int atLeast(IdSet members, LongUnaryOperator acknowledged, long index) {
+    private static int countAtLeast(IdSet members, LongUnaryOperator acknowledged, long index) {
         int count = 0;
         for (int i = 0; i < members.size(); i++) {
             if (Long.compareUnsigned(acknowledged.applyAsLong(members.get(i)), index) >= 0) {

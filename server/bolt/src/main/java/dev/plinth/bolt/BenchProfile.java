@@ -23,7 +23,8 @@ final class BenchProfile implements AutoCloseable {
     /**
      * Creates a profile without starting it.
      *
-     * @param mode {@code rw}, {@code r} or {@code w}
+     * @param mode {@code w} to record the writes, {@code r} the reads, or {@code rw} both
+     * @param paths resolves the name of a file
      * @param files names of the files to write; empty ones are ignored
      */
     BenchProfile(String mode, Function<String, Path> paths, String... files) {

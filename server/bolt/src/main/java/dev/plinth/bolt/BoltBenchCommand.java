@@ -18,13 +18,14 @@ import java.util.concurrent.atomic.LongAdder;
 
 /**
  * {@code plinth bolt bench}: runs the same synthetic load as bbolt's command. Profiles are Java
- * Flight Recorder files; the three profile flags differ only in the file name.
+ * Flight Recorder files; each of the three flags that name a profile file gets the same recording.
  */
 final class BoltBenchCommand extends BoltCommand {
     private static final Set<String> WRITE_MODES = Set.of("seq", "rnd", "seq-nest", "rnd-nest");
     private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
     BoltBenchCommand(BoltContext context) {
+        // Each flag has a name, a default and a help text. Most help texts are empty, as in bbolt.
         super(
                 context,
                 new Command("bench", "run synthetic benchmark against bbolt")
@@ -33,7 +34,13 @@ final class BoltBenchCommand extends BoltCommand {
                                 Flag.text("blockprofile", "", ""),
                                 Flag.number("count", 1000, ""),
                                 Flag.text("cpuprofile", "", ""),
-                                new Flag("fill-percent", "", FlagType.FLOAT, "0.5", "", false),
+                                new Flag(
+                                        "fill-percent",
+                                        /* shorthand= */ "",
+                                        FlagType.FLOAT,
+                                        "0.5",
+                                        /* usage= */ "",
+                                        /* isRequired= */ false),
                                 Flag.bool("gobench-output", ""),
                                 Flag.number(
                                         "initial-mmap-size",
@@ -70,10 +77,10 @@ final class BoltBenchCommand extends BoltCommand {
                         operations,
                         batch <= 0 ? operations : batch,
                         atLeast("--key-size", flags().number("key-size"), Integer.BYTES),
-                        atLeast("--value-size", flags().number("value-size"), 0),
+                        atLeast("--value-size", flags().number("value-size"), /* min= */ 0),
                         GoNumbers.parseFloat(flags().text("fill-percent")));
         Path path = flags().text("path").isEmpty() ? temporaryFile() : path(flags().text("path"));
-        // bbolt removes the file even if it was the user's database.
+        // Keep a file that existed before. bbolt removes it, even if it was the user's database.
         boolean staysAfterwards = flags().isOn("work") || Files.exists(path);
         if (flags().isOn("work")) {
             context().err().println("work: " + path);

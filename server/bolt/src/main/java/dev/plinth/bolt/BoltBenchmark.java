@@ -29,7 +29,10 @@ final class BoltBenchmark {
     private final Load load;
     private final LongAdder completedWrites = new LongAdder();
     private final LongAdder completedReads = new LongAdder();
+
+    /** The written keys, if they are to be read in random order. */
     private final List<NestedKey> keys = new ArrayList<>();
+
     private int counter;
 
     /**
@@ -137,7 +140,7 @@ final class BoltBenchmark {
                 }
                 long reads = isRandom ? readListed(top) : readAll(top);
                 completedReads.add(reads);
-                // Random keys may repeat, and then there are fewer.
+                // Random keys may repeat, so only sequential ones must give as many reads as puts.
                 if (!load.isRandom() && reads != load.operations) {
                     throw new CommandFailure(
                             String.format(

@@ -22,16 +22,15 @@ final class BoltCheckCommand extends BoltCommand {
                         .flags(
                                 Flag.unsigned(
                                         "from-page",
-                                        0,
+                                        /* initial= */ 0,
                                         "check db integrity starting from the given page ID")));
     }
 
     @Override
     void execute() throws CommandFailure {
         try (InspectedFile file = inspectWithFreePages()) {
-            boolean printableKeys = true;
             file.check(
-                    new CheckOptions(flags().number("from-page"), printableKeys),
+                    new CheckOptions(flags().number("from-page"), /* printableKeys= */ true),
                     finding -> {
                         out().println(finding.text());
                         findings++;

@@ -41,6 +41,7 @@ abstract class BoltCommand extends ToolCommand {
             execute();
         } catch (CommandFailure e) {
             String message = String.valueOf(e.getMessage());
+            // bbolt's message "EOF" says too little, so it gets an explanation.
             if (!message.endsWith("EOF")) {
                 throw e;
             }
@@ -50,7 +51,8 @@ abstract class BoltCommand extends ToolCommand {
         } catch (DatabaseException e) {
             throw failure(e);
         } catch (InternalError e) {
-            // A page of the mapping cannot be read: the device failed, or the file was cut.
+            // The JVM throws this if a page of the memory-mapped file cannot be read: the device
+            // failed, or the file was truncated.
             throw new CommandFailure(
                     argument(0) + ": a page cannot be read through the mapping: " + e.getMessage());
         }
@@ -150,8 +152,8 @@ abstract class BoltCommand extends ToolCommand {
     }
 
     /**
-     * Converts an error of the page store. Errors that bbolt has too get bbolt's words, which name
-     * neither the file nor the page.
+     * Converts an error of the page store. An error that also exists in bbolt gets bbolt's words,
+     * which name neither the file nor the page.
      */
     private CommandFailure failure(DatabaseException e) {
         return switch (e) {
@@ -170,7 +172,7 @@ abstract class BoltCommand extends ToolCommand {
     /** Describes each meta page, for the operator of a file that cannot be opened. */
     private List<String> metaFindings() {
         List<String> findings = new ArrayList<>();
-        // From the first meta page, to find the second.
+        // The page size in the first meta page says where the second one begins.
         int pageSize = 0;
         for (int index = 0; index < 2; index++) {
             String place = "  " + argument(0) + ": page " + index + ": ";

@@ -27,7 +27,10 @@ public record BoltContext(
         RandomGenerator random) {
     private static final long NOTICE_NANOS = 500_000_000;
 
-    /** Waits for locks without a time limit, like bbolt, but tells the user about it. */
+    /**
+     * How to wait for a file's lock: without a time limit, like bbolt, but with a notice to the
+     * user.
+     */
     LockWait lockWait() {
         return LockWait.forever(clock)
                 .withNotice(

@@ -31,11 +31,13 @@ public final class BoltTool {
                 new PrintStream(
                         new BufferedOutputStream(
                                 new FileOutputStream(FileDescriptor.out), OUTPUT_BUFFER_BYTES),
-                        false,
+                        /* autoFlush= */ false,
                         StandardCharsets.UTF_8);
         PrintStream err =
                 new PrintStream(
-                        new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
+                        new FileOutputStream(FileDescriptor.err),
+                        /* autoFlush= */ true,
+                        StandardCharsets.UTF_8);
         BoltContext context =
                 new BoltContext(
                         new LinuxDisk(),
@@ -48,6 +50,7 @@ public final class BoltTool {
         System.exit(run(context, ProcessWords.of(words)));
     }
 
+    /** Runs the command that the words name, and returns its exit code. */
     public static int run(BoltContext context, List<String> words) {
         Console console = Console.of(InputStream.nullInputStream(), context.out(), context.err());
         boolean repeatsErrors = false; // Print an error only before the usage, not again after it.

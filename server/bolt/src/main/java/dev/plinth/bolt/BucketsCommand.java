@@ -16,7 +16,7 @@ final class BucketsCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
-        warnOfDamage(_ -> true);
+        warnOfDamage(_ -> true); // checks all pages
         try (InspectedFile file = inspectWithFreePages()) {
             for (byte[] name : file.topLevelBuckets()) {
                 out().writeBytes(name);

@@ -13,7 +13,7 @@ import java.util.Locale;
 
 /**
  * Formats keys and values for the output of {@code plinth bolt}, and parses keys on its command
- * line. The names of the formats are bbolt's.
+ * line. The names of the formats and the error texts are bbolt's.
  */
 final class ByteFormat {
     static final String NAMES = "auto|ascii-encoded|hex|bytes|redacted";
@@ -23,7 +23,7 @@ final class ByteFormat {
     /**
      * Formats bytes for the output.
      *
-     * @param name of the format; {@code auto} prints text if all characters are printable, and
+     * @param name name of the format; {@code auto} prints text if all characters are printable, and
      *     otherwise hexadecimal digits
      */
     static byte[] format(byte[] bytes, String name) throws CommandFailure {

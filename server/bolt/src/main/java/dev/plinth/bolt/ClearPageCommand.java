@@ -16,15 +16,15 @@ final class ClearPageCommand extends SurgeryCommand {
                                 "clear-page <bbolt-file>",
                                 "Clears all elements from the given page, which can be a branch or"
                                         + " leaf page")
-                        .flags(Flag.unsigned("pageId", 0, "page Id").required()));
+                        .flags(Flag.unsigned("pageId", /* initial= */ 0, "page Id").required()));
     }
 
     @Override
     void execute() throws CommandFailure {
         requireOutput();
         long page = clearablePage(flags().number("pageId"));
-        copy("[clear-page]");
-        operate(
+        copyToOutput(/* errorPrefix= */ "[clear-page]");
+        runWithErrorPrefix(
                 "clear-page command failed: ",
                 () -> {
                     if (surgeryOnTarget().clearPage(page)) {

@@ -18,16 +18,16 @@ final class ClearPageElementsCommand extends SurgeryCommand {
                                 "Clears elements from the given page, which can be a branch or leaf"
                                         + " page")
                         .flags(
-                                Flag.unsigned("pageId", 0, "page id").required(),
+                                Flag.unsigned("pageId", /* initial= */ 0, "page id").required(),
                                 Flag.number(
                                                 "from-index",
-                                                0,
+                                                /* initial= */ 0,
                                                 "start element index (included) to clear, starting"
                                                         + " from 0")
                                         .required(),
                                 Flag.number(
                                                 "to-index",
-                                                0,
+                                                /* initial= */ 0,
                                                 "end element index (excluded) to clear, starting"
                                                         + " from 0, -1 means to the end of page")
                                         .required()));
@@ -39,8 +39,8 @@ final class ClearPageElementsCommand extends SurgeryCommand {
         long page = ClearPageCommand.clearablePage(flags().number("pageId"));
         int from = index(flags().number("from-index"));
         int to = index(flags().number("to-index"));
-        copy("[clear-page-element]");
-        operate(
+        copyToOutput(/* errorPrefix= */ "[clear-page-element]");
+        runWithErrorPrefix(
                 "clear-page-element command failed: ",
                 () -> {
                     if (surgeryOnTarget().clearElements(page, from, to)) {
@@ -56,8 +56,8 @@ final class ClearPageElementsCommand extends SurgeryCommand {
     }
 
     /**
-     * Clamping is safe: a page has at most 65535 elements, so a larger index is out of range
-     * anyway.
+     * Converts an index to an int. Clamping is safe: a page has at most 65535 elements, so a larger
+     * index is out of range anyway.
      */
     private static int index(long index) {
         return Math.clamp(index, Integer.MIN_VALUE, Integer.MAX_VALUE);

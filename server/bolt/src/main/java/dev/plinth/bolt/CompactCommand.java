@@ -35,9 +35,11 @@ final class CompactCommand extends BoltCommand {
                         .describe(DESCRIPTION)
                         .arguments(ArgumentCount.atLeast(1))
                         .flags(
-                                Flag.text("output", "", "").withShorthand("o").required(),
-                                Flag.number("tx-max-size", 65536, ""),
-                                Flag.bool("no-sync", "")));
+                                Flag.text("output", /* initial= */ "", /* usage= */ "")
+                                        .withShorthand("o")
+                                        .required(),
+                                Flag.number("tx-max-size", /* initial= */ 65536, /* usage= */ ""),
+                                Flag.bool("no-sync", /* usage= */ "")));
     }
 
     @Override
@@ -48,7 +50,7 @@ final class CompactCommand extends BoltCommand {
         Path from = source();
         Path to = path(flags().text("output"));
         requireOtherFile(to); // Otherwise, this would wait for its own lock.
-        // The result must be the file that bbolt's command writes.
+        // ARRAY places pages as bbolt does, so the result is the file that bbolt's command writes.
         Options options =
                 Options.defaults()
                         .withFreelist(FreelistKind.ARRAY)

@@ -17,8 +17,10 @@ final class CopyPageCommand extends SurgeryCommand {
                                 "copy-page <bbolt-file>",
                                 "Copy page from the source page Id to the destination page Id")
                         .flags(
-                                Flag.unsigned("from-page", 0, "source page Id").required(),
-                                Flag.unsigned("to-page", 0, "destination page Id").required()));
+                                Flag.unsigned("from-page", /* initial= */ 0, "source page Id")
+                                        .required(),
+                                Flag.unsigned("to-page", /* initial= */ 0, "destination page Id")
+                                        .required()));
     }
 
     @Override
@@ -31,10 +33,11 @@ final class CopyPageCommand extends SurgeryCommand {
                     "'--from-page' and '--to-page' have the same value: "
                             + Long.toUnsignedString(from));
         }
-        copy("[copy-page]");
-        operate("copy-page command failed: ", () -> surgeryOnTarget().copyPage(from, to));
+        copyToOutput(/* errorPrefix= */ "[copy-page]");
+        runWithErrorPrefix(
+                "copy-page command failed: ", () -> surgeryOnTarget().copyPage(from, to));
         boolean[] hasFreelist = new boolean[1];
-        operate("", () -> hasFreelist[0] = new Surgery(disk(), source()).hasFreelist());
+        runWithErrorPrefix("", () -> hasFreelist[0] = new Surgery(disk(), source()).hasFreelist());
         if (hasFreelist[0]) {
             out().println("WARNING: the free list might have changed.");
             adviseAbandon();

@@ -4,8 +4,8 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.CommandFailure;
 
 /**
- * {@code plinth bolt surgery freelist abandon}: makes a copy without a stored list of free pages.
- * Whoever opens it next finds them by scanning.
+ * {@code plinth bolt surgery freelist abandon}: copies a database file, and removes the stored list
+ * of free pages from the copy. Whoever opens the copy next finds the free pages by scanning.
  */
 final class FreelistAbandonCommand extends SurgeryCommand {
     FreelistAbandonCommand(BoltContext context) {
@@ -17,9 +17,9 @@ final class FreelistAbandonCommand extends SurgeryCommand {
     @Override
     void execute() throws CommandFailure {
         requireOutput();
-        copy("[freelist abandon]");
-        // bbolt's spelling.
-        operate("abandom-freelist command failed: ", surgeryOnTarget()::abandonFreelist);
+        copyToOutput(/* errorPrefix= */ "[freelist abandon]");
+        // "abandom" is bbolt's spelling.
+        runWithErrorPrefix("abandom-freelist command failed: ", surgeryOnTarget()::abandonFreelist);
         out().println("The freelist was abandoned in both meta pages.");
         out().println(
                         "It may cause some delay on next startup because bbolt needs to scan the"

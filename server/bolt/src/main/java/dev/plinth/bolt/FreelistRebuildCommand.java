@@ -9,8 +9,8 @@ import dev.plinth.pagestore.surgery.Surgery;
 import java.nio.file.Path;
 
 /**
- * {@code plinth bolt surgery freelist rebuild}: stores a list of free pages in a copy that has
- * none.
+ * {@code plinth bolt surgery freelist rebuild}: copies a database file that has no list of free
+ * pages, and stores such a list in the copy.
  */
 final class FreelistRebuildCommand extends SurgeryCommand {
     FreelistRebuildCommand(BoltContext context) {
@@ -21,7 +21,7 @@ final class FreelistRebuildCommand extends SurgeryCommand {
     void execute() throws CommandFailure {
         requireOutput();
         Path source = source();
-        operate(
+        runWithErrorPrefix(
                 "",
                 () -> {
                     if (new Surgery(disk(), source).hasFreelist()) {
@@ -30,17 +30,17 @@ final class FreelistRebuildCommand extends SurgeryCommand {
                                         + " freelist to forcibly rebuild it");
                     }
                 });
-        copy("[freelist rebuild]");
-        operate("[freelist rebuild] open db file failed: ", this::reopen);
+        copyToOutput(/* errorPrefix= */ "[freelist rebuild]");
+        runWithErrorPrefix("[freelist rebuild] open db file failed: ", this::reopen);
         out().println("The freelist was successfully rebuilt.");
     }
 
     /**
-     * Opening a database for writing finds its free pages by scanning the tree, and commits the
-     * list.
+     * Opens the copy for writing and closes it again. Opening finds the free pages by scanning the
+     * tree, and commits their list.
      */
     private void reopen() {
-        // The result must be the file that bbolt's command writes.
+        // ARRAY places pages as bbolt does, so the result is the file that bbolt's command writes.
         Options options =
                 Options.defaults()
                         .withFreelist(FreelistKind.ARRAY)

@@ -39,7 +39,7 @@ final class GetCommand extends ReadingCommand {
         }
         byte[] key = ByteFormat.parse(arguments().getLast(), flags().text("parse-format"));
         if (key.length == 0) {
-            throw new CommandFailure("key is required: key required");
+            throw new CommandFailure("key is required: key required"); // bbolt's text
         }
         readBucket(arguments().subList(1, arguments().size() - 1), bucket -> print(bucket, key));
     }

@@ -21,7 +21,7 @@ final class InspectCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
-        warnOfDamage(_ -> true);
+        warnOfDamage(_ -> true); // checks all pages
         try (InspectedFile file = inspect()) {
             BucketStructure structure = file.structure();
             print(structure, "");

@@ -40,7 +40,7 @@ final class MapCommand extends BoltCommand {
                         .flags(
                                 Flag.text(
                                                 "output",
-                                                "",
+                                                /* initial= */ "",
                                                 "path of the HTML file to write; an existing file"
                                                         + " is replaced")
                                         .withShorthand("o")
@@ -69,8 +69,8 @@ final class MapCommand extends BoltCommand {
                                         OpenFlag.WRITE,
                                         OpenFlag.CREATE,
                                         OpenFlag.TRUNCATE)) {
-            MemorySegment page = arena.allocateFrom(ValueLayout.JAVA_BYTE, bytes);
-            file.pwrite(page, 0);
+            MemorySegment content = arena.allocateFrom(ValueLayout.JAVA_BYTE, bytes);
+            file.pwrite(content, 0);
         } catch (IOException e) {
             throw new CommandFailure(String.valueOf(e.getMessage()));
         }

@@ -13,7 +13,10 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** {@code plinth bolt surgery meta update}: changes fields of a meta page in a copy. */
+/**
+ * {@code plinth bolt surgery meta update}: copies a database file, and changes fields of a meta
+ * page in the copy.
+ */
 final class MetaUpdateCommand extends SurgeryCommand {
     private static final String PAGE_SIZE = "pageSize";
     private static final String ROOT = "root";
@@ -28,18 +31,18 @@ final class MetaUpdateCommand extends SurgeryCommand {
                         .flags(
                                 Flag.texts(
                                         "fields",
-                                        "",
+                                        /* initial= */ "",
                                         "comma separated list of fields (supported fields:"
                                                 + " pageSize, root, freelist and pgid) to be"
                                                 + " updated, and each item is a colon-separated"
                                                 + " key-value pair"),
                                 new Flag(
                                         "meta-page",
-                                        "",
+                                        /* shorthand= */ "",
                                         FlagType.UINT32,
                                         "0",
                                         "the meta page ID to operate on, valid values are 0 and 1",
-                                        false)));
+                                        /* isRequired= */ false)));
     }
 
     @Override
@@ -50,7 +53,7 @@ final class MetaUpdateCommand extends SurgeryCommand {
             throw new CommandFailure("invalid meta page id: " + page);
         }
         MetaPage.Change change = change();
-        copy("[meta update]");
+        copyToOutput(/* errorPrefix= */ "[meta update]");
         update((int) page, change);
     }
 
@@ -70,7 +73,7 @@ final class MetaUpdateCommand extends SurgeryCommand {
             }
         }
         Long pageSize = values.get(PAGE_SIZE);
-        // The file has 32 bits for it. Like bbolt, ignore the others.
+        // A meta page has 32 bits for the page size. Like bbolt, ignore the higher bits.
         @Nullable Integer lowBits = pageSize == null ? null : Integer.valueOf(pageSize.intValue());
         return new MetaPage.Change(
                 lowBits, values.get(ROOT), values.get(FREELIST), values.get(HIGH_WATER_MARK));
@@ -88,7 +91,13 @@ final class MetaUpdateCommand extends SurgeryCommand {
 
     private void update(int page, MetaPage.Change change) throws CommandFailure {
         // The second meta page begins where the first one's page size says.
-        int pageSize = page == 0 ? 0 : readPageSize(0, 0, "read the first meta page failed: ");
+        int pageSize =
+                page == 0
+                        ? 0
+                        : readPageSize(
+                                /* page= */ 0,
+                                /* pageSize= */ 0,
+                                "read the first meta page failed: ");
         boolean isChanged;
         try {
             isChanged = MetaPage.update(disk(), target(), page, pageSize, change);
@@ -115,11 +124,11 @@ final class MetaUpdateCommand extends SurgeryCommand {
      *
      * @param pageSize where the second meta page begins; ignored for the first one
      */
-    private int readPageSize(int page, int pageSize, String failure) throws CommandFailure {
+    private int readPageSize(int page, int pageSize, String errorPrefix) throws CommandFailure {
         try {
             return MetaPage.read(disk(), target(), page, pageSize).fields().pageSize();
         } catch (Corrupted e) {
-            throw new CommandFailure(failure + e.reason());
+            throw new CommandFailure(errorPrefix + e.reason());
         }
     }
 }

@@ -21,7 +21,7 @@ final class MetaValidateCommand extends BoltCommand {
     @Override
     void execute() throws CommandFailure {
         Path source = source();
-        // From the first meta page, to find the second.
+        // The page size in the first meta page says where the second one begins.
         int pageSize = 0;
         for (int index = 0; index < 2; index++) {
             MetaPage page = read(source, index, pageSize);

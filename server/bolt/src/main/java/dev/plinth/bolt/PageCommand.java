@@ -61,7 +61,8 @@ final class PageCommand extends BoltCommand {
             if (i > 0) {
                 out().println(SEPARATOR);
             }
-            // Like in bbolt, opened for each page. If that fails, each page gets its own error.
+            // As in bbolt, the file is opened again for each page. If that fails, each page gets
+            // its own error.
             try (RawPages pages = RawPages.open(disk(), source)) {
                 print(pages, ids.get(i));
             } catch (Corrupted e) {

@@ -13,6 +13,8 @@ import java.util.Locale;
 /**
  * Prints a page of a bbolt file in readable form, for {@code plinth bolt page}. The page and its
  * overflow pages are called a run.
+ *
+ * @param format name of the {@link ByteFormat} for values
  */
 record PagePrinter(PrintStream out, String format) {
     void print(RawRun run) throws CommandFailure {

@@ -30,7 +30,7 @@ final class PagesCommand extends BoltCommand {
 
     @Override
     void execute() throws CommandFailure {
-        warnOfDamage(_ -> true);
+        warnOfDamage(_ -> true); // checks all pages
         try (InspectedFile file = inspectWithFreePages()) {
             out().println("ID       TYPE       ITEMS  OVRFLW");
             out().println("======== ========== ====== ======");

@@ -4,8 +4,8 @@ import dev.plinth.cli.Command;
 import dev.plinth.cli.CommandFailure;
 
 /**
- * {@code plinth bolt surgery revert-meta-page}: undoes the last transaction in a copy, by
- * overwriting the newer meta page with the older one.
+ * {@code plinth bolt surgery revert-meta-page}: copies a database file, and undoes the last
+ * transaction in the copy by overwriting the newer meta page with the older one.
  */
 final class RevertMetaPageCommand extends SurgeryCommand {
     RevertMetaPageCommand(BoltContext context) {
@@ -20,8 +20,8 @@ final class RevertMetaPageCommand extends SurgeryCommand {
     @Override
     void execute() throws CommandFailure {
         requireOutput();
-        copy("[revert-meta-page]");
-        operate("revert-meta-page command failed: ", surgeryOnTarget()::revertMetaPage);
+        copyToOutput(/* errorPrefix= */ "[revert-meta-page]");
+        runWithErrorPrefix("revert-meta-page command failed: ", surgeryOnTarget()::revertMetaPage);
         out().println("The meta page is reverted.");
     }
 }

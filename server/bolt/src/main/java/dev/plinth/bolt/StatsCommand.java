@@ -14,10 +14,11 @@ import dev.plinth.text.RawText;
 import java.util.Arrays;
 
 /**
- * {@code plinth bolt stats}: prints the pages, bytes and keys of the top-level buckets with a given
- * prefix.
+ * {@code plinth bolt stats}: prints how many pages, bytes and keys the top-level buckets have
+ * together. An optional argument selects the buckets by a prefix of their names.
  */
 final class StatsCommand extends BoltCommand {
+    // bbolt's help text, although the errors that it lists are those of the command "check".
     private static final String DESCRIPTION =
             """
             usage: bolt stats PATH
@@ -107,6 +108,7 @@ final class StatsCommand extends BoltCommand {
         line("Bytes actually used for leaf data", s.leafUsedBytes(), s.leafBytes());
         out().println("Bucket statistics");
         line("Total number of buckets", s.buckets());
+        // "on" is bbolt's spelling.
         line("Total number on inlined buckets", s.inlineBuckets(), s.buckets());
         line("Bytes used for inlined buckets", s.inlineUsedBytes(), s.leafUsedBytes());
     }

@@ -18,8 +18,9 @@ import java.util.List;
  * the file to {@code --output}, and changes only the copy.
  */
 abstract class SurgeryCommand extends BoltCommand {
+    // The odd help text is bbolt's.
     private static final Flag OUTPUT =
-            Flag.text("output", "", "path to the filePath db file").required();
+            Flag.text("output", /* initial= */ "", "path to the filePath db file").required();
 
     SurgeryCommand(BoltContext context, Command description) {
         super(context, description.arguments(ArgumentCount.exactly(1)).flags(OUTPUT));
@@ -49,14 +50,14 @@ abstract class SurgeryCommand extends BoltCommand {
     /**
      * Copies the source to the output file, which must not exist.
      *
-     * @param prefix begins the error message
+     * @param errorPrefix begins the error message
      */
-    final void copy(String prefix) throws CommandFailure {
+    final void copyToOutput(String errorPrefix) throws CommandFailure {
         Path source = source();
         try {
             if (disk().exists(target())) {
                 throw new CommandFailure(
-                        prefix
+                        errorPrefix
                                 + " copy file failed: output file "
                                 + GoText.quote(flags().text("output"))
                                 + " already exists");
@@ -65,12 +66,12 @@ abstract class SurgeryCommand extends BoltCommand {
             // The copy has no checksums, so this is the last chance to report damaged pages.
             warnOfDamage(_ -> true);
         } catch (IOException | SurgeryException | DatabaseException e) {
-            throw new CommandFailure(prefix + " copy file failed: " + e.getMessage());
+            throw new CommandFailure(errorPrefix + " copy file failed: " + e.getMessage());
         }
     }
 
     /** Runs an operation and adds the prefix to its error message. */
-    static void operate(String prefix, Operation operation) throws CommandFailure {
+    static void runWithErrorPrefix(String prefix, Operation operation) throws CommandFailure {
         try {
             operation.run();
         } catch (SurgeryException e) {

@@ -12,6 +12,7 @@ public record ArgumentCount(int min, int max) {
         return new ArgumentCount(count, Integer.MAX_VALUE);
     }
 
+    /** Fails unless {@code received} is in the range, with the messages of Go's library cobra. */
     void require(int received) throws CommandFailure {
         if (received >= min && received <= max) {
             return;

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The description of a command: its names, texts, flags and subcommands, and the code that it runs.
- * Do not change it after it was built.
+ * Set it up completely before the first command line is parsed.
  */
 public final class Command {
     /** The code of a command. */
@@ -17,8 +17,13 @@ public final class Command {
 
     private final String useLine;
     private final String shortText;
+
+    /** The flags that only this command accepts. */
     private final List<Flag> flags = new ArrayList<>();
+
+    /** The flags that this command and all commands below it accept. */
     private final List<Flag> passedOnFlags = new ArrayList<>();
+
     private final List<Command> subcommands = new ArrayList<>();
     private String longText = "";
     private String group = "";
@@ -57,8 +62,9 @@ public final class Command {
     }
 
     /**
-     * Sets the last line of all help texts of the tool. It says where the flags that all commands
-     * accept are listed, and the help texts then omit them.
+     * Sets the last line of all help texts of the tool; call this on the root command. The line
+     * must say where the flags that all commands accept are listed, because the help texts then
+     * omit those flags.
      */
     public Command footer(String line) {
         footer = line;
@@ -75,8 +81,9 @@ public final class Command {
     }
 
     /**
-     * Keeps the command out of abbreviations and suggestions. For additions to one of etcd's tools:
-     * a script that writes {@code t} for {@code txn} must keep working beside {@code top}.
+     * Lets no abbreviation select this command, and makes suggestions of it rarer. This is for
+     * commands that Plinth adds to one of etcd's tools: a script that writes {@code t} for {@code
+     * txn} must keep working although Plinth also has {@code top}.
      */
     public Command fullNameOnly() {
         needsFullName = true;
@@ -110,7 +117,7 @@ public final class Command {
         return this;
     }
 
-    /** Adds the flag {@code --version}, which prints this line. */
+    /** Adds the flags {@code --version} and {@code -v}, which print {@code line}. */
     public Command version(String line) {
         return version(line, "v");
     }
@@ -126,28 +133,35 @@ public final class Command {
         return version("Plinth " + (release == null ? "development" : release), "V");
     }
 
-    /** Requires the full names of subcommands. Otherwise, a unique prefix is enough. */
+    /**
+     * Requires the full names of all commands of the tool; call this on the root command.
+     * Otherwise, a unique prefix is enough.
+     */
     public Command exactNames() {
         hasExactNames = true;
         return this;
     }
 
-    /** Refuses the flags that the parents pass on, because they mean something else there. */
+    /**
+     * Makes this command refuse the flags that its parents pass on. This is for a command to which
+     * those flags do not apply.
+     */
     public Command ownFlagsOnly() {
         hasOwnFlagsOnly = true;
         return this;
     }
 
     /**
-     * Ends wrong usage of this command and its subcommands with exit code 2. A missing subcommand
-     * is wrong usage too. Without this, a command does what etcd's tools do: it ends with 1, and
-     * prints its help if a subcommand is missing.
+     * Makes this command and its subcommands exit with code 2 after wrong usage, which includes a
+     * missing subcommand. Without this, a command does what etcd's tools do: it exits with 1 after
+     * wrong usage, and only prints its help if a subcommand is missing.
      */
     public Command strict() {
         isStrict = true;
         return this;
     }
 
+    /** Adds subcommands, and makes this command their parent. */
     public Command add(Command... more) {
         for (Command each : more) {
             each.parent = this;
@@ -190,7 +204,8 @@ public final class Command {
     /** The flags that the help text lists as the command's own. */
     List<Flag> listedFlags() {
         List<Flag> listed = new ArrayList<>(flags);
-        // If there is a footer, it says where the flags that the program passes on are listed.
+        // A root command with a footer omits the flags that it passes on, because the footer says
+        // where they are listed.
         if (footer().isEmpty() || parent != null) {
             listed.addAll(passedOnFlags);
         }
@@ -262,6 +277,7 @@ public final class Command {
         return null;
     }
 
+    /** Returns the own or inherited flag with this one-letter name, or null. */
     @Nullable Flag flagOfLetter(char letter) {
         for (Command each = this; each != null; each = each.flagParent()) {
             for (Flag flag : each == this ? each.ownFlags() : each.passedOnFlags) {
@@ -273,7 +289,7 @@ public final class Command {
         return null;
     }
 
-    /** Returns the parent, or null if this command does not inherit its flags. */
+    /** Returns the parent, or null if there is none or this command refuses the parent's flags. */
     private @Nullable Command flagParent() {
         return hasOwnFlagsOnly ? null : parent;
     }

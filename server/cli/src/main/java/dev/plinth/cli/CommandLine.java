@@ -13,12 +13,18 @@ import java.util.Set;
  * after {@code Error:}. If the arguments are wrong, the usage of the command follows.
  */
 public final class CommandLine {
-    /** What a shell reports for a program that SIGPIPE has ended, as it ends etcd's tools. */
-    private static final int READER_GONE = 141;
+    /**
+     * The exit code if nobody reads the output any more. etcd's tools then die of SIGPIPE, which a
+     * shell reports as 141.
+     */
+    private static final int EXIT_BROKEN_PIPE = 141;
 
     private static final int SUGGESTION_DISTANCE_MAX = 2;
 
-    /** Neither the name of a command nor a flag with a value. */
+    /**
+     * The words that the search for a command's name skips. They are not names, and no value
+     * follows them.
+     */
     private static final Set<String> IGNORED_BEFORE_COMMANDS = Set.of("-", "-h", "--help");
 
     private final Command root;
@@ -26,9 +32,10 @@ public final class CommandLine {
     private final boolean repeatsErrors;
 
     /**
-     * Creates a tool.
+     * Creates the command line of a tool whose top command is {@code root}.
      *
-     * @param repeatsErrors whether to print errors in the arguments again after the usage
+     * @param repeatsErrors whether to print an error in the arguments a second time, after the
+     *     usage, as some of etcd's tools do
      */
     public CommandLine(Command root, Console console, boolean repeatsErrors) {
         this.root = root;
@@ -42,12 +49,12 @@ public final class CommandLine {
             return dispatch(words);
         } catch (Console.WriteFailure e) {
             if (e.isReaderGone()) {
-                return READER_GONE;
+                return EXIT_BROKEN_PIPE;
             }
             try {
                 console.error("Error: " + e.getMessage());
             } catch (Console.WriteFailure _) {
-                // Only the exit code is left to report it.
+                // The error stream fails too, so only the exit code reports the failure.
             }
             return ToolFailure.ERROR;
         }
@@ -58,22 +65,22 @@ public final class CommandLine {
         Command command = find(root, rest);
         try {
             if (command == root && hasUnknownCommand(rest)) {
-                return unknownCommand(firstWord(rest));
+                return reportUnknownCommand(firstWord(rest));
             }
             ParsedFlags flags;
             try {
                 flags = ParsedFlags.parse(command, rest);
             } catch (ToolFailure e) {
-                return refused(command, new CommandFailure(e.text()));
+                return reportWrongUsage(command, new CommandFailure(e.text()));
             }
             run(command, flags);
             return 0;
         } catch (ToolFailure e) {
-            return failed(e);
+            return reportFailure(e);
         } catch (CommandFailure e) {
-            return refused(command, e);
+            return reportWrongUsage(command, e);
         } catch (InvalidPathException e) {
-            return failed(ToolFailure.error(FileErrors.notUtf8(e.getInput())));
+            return reportFailure(ToolFailure.error(FileErrors.notUtf8(e.getInput())));
         } finally {
             console.flush();
         }
@@ -96,7 +103,7 @@ public final class CommandLine {
         }
     }
 
-    private int failed(ToolFailure failure) {
+    private int reportFailure(ToolFailure failure) {
         console.flush();
         if (!failure.isSilent()) {
             console.error("Error: " + Secrets.inText(failure.text()));
@@ -105,7 +112,7 @@ public final class CommandLine {
     }
 
     /** Prints an error with the command's usage, and returns the exit code. */
-    private int refused(Command command, CommandFailure failure) {
+    private int reportWrongUsage(Command command, CommandFailure failure) {
         console.flush();
         String error = "Error: " + Secrets.inText(String.valueOf(failure.getMessage()));
         console.error(error);
@@ -114,10 +121,10 @@ public final class CommandLine {
         if (repeatsErrors) {
             console.error(error);
         }
-        return wrongUsage(command);
+        return wrongUsageExitCode(command);
     }
 
-    private static int wrongUsage(Command command) {
+    private static int wrongUsageExitCode(Command command) {
         return command.isStrict() ? ToolFailure.WRONG_USAGE : ToolFailure.ERROR;
     }
 
@@ -136,16 +143,20 @@ public final class CommandLine {
 
     // ---------------------------------------------------------------- which command
 
-    /** Finds the command that the arguments name, and removes its names from them. */
+    /**
+     * Returns the command below {@code from} that {@code words} name, or {@code from} if they name
+     * none. Removes the names of the commands that it finds from {@code words}.
+     */
     public static Command find(Command from, List<String> words) {
-        int at = subcommandIndex(from, words, true);
+        int at = subcommandIndex(from, words, /* unknownFlagsHaveValues= */ true);
         if (at < 0) {
-            at = subcommandIndex(from, words, false);
+            at = subcommandIndex(from, words, /* unknownFlagsHaveValues= */ false);
         }
         if (at < 0) {
             return from;
         }
         Command sub = from.subcommand(words.remove(at));
+        // Never null, because subcommandIndex has found this subcommand.
         return sub == null ? from : find(sub, words);
     }
 
@@ -159,9 +170,10 @@ public final class CommandLine {
      * Index of the first argument that is neither a flag nor the value of a flag; -1 if there is
      * none.
      *
-     * @param unknownFlagsHaveValues what to assume about flags of a subcommand that follows. Like
-     *     etcdctl, first try it with values, as in {@code --limit 3 get}. A switch such as {@code
-     *     --prefix get} has none, and etcdctl does not find the command then.
+     * @param unknownFlagsHaveValues whether to assume that a value follows a flag that {@code
+     *     command} does not know. Such a flag may belong to a subcommand that is named later. True
+     *     finds {@code get} in {@code --limit 3 get}, and is all that etcdctl tries. False finds it
+     *     in {@code --prefix get}.
      */
     private static int firstWordIndex(
             Command command, List<String> words, boolean unknownFlagsHaveValues) {
@@ -190,21 +202,25 @@ public final class CommandLine {
         return -1;
     }
 
+    /**
+     * Whether a word other than flags and their values is left after {@link #find} has found no
+     * command.
+     */
     private boolean hasUnknownCommand(List<String> words) {
-        return firstWordIndex(root, words, true) >= 0;
+        return firstWordIndex(root, words, /* unknownFlagsHaveValues= */ true) >= 0;
     }
 
     private String firstWord(List<String> words) {
-        return words.get(firstWordIndex(root, words, true));
+        return words.get(firstWordIndex(root, words, /* unknownFlagsHaveValues= */ true));
     }
 
-    private int unknownCommand(String word) {
+    private int reportUnknownCommand(String word) {
         StringBuilder message =
                 new StringBuilder("unknown command ")
                         .append(GoText.quote(word))
                         .append(" for ")
                         .append(GoText.quote(root.path()));
-        List<String> similar = similar(word);
+        List<String> similar = similarCommandNames(word);
         if (!similar.isEmpty()) {
             message.append("\n\nDid you mean this?\n");
             similar.forEach(name -> message.append('\t').append(name).append('\n'));
@@ -214,10 +230,10 @@ public final class CommandLine {
         if (repeatsErrors) {
             console.error("Error: " + message);
         }
-        return wrongUsage(root);
+        return wrongUsageExitCode(root);
     }
 
-    private List<String> similar(String word) {
+    private List<String> similarCommandNames(String word) {
         String typed = word.toLowerCase(Locale.ROOT);
         List<String> similar = new ArrayList<>();
         for (Command each : root.subcommands()) {

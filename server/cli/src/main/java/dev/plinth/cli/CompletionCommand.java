@@ -18,9 +18,11 @@ public final class CompletionCommand {
     }
 
     /**
-     * What can follow a command.
+     * A place in a typed line, after the name of a command, with the subcommands and flags that can
+     * follow there.
      *
-     * @param path names of the command and its parents without the program, each after a space
+     * @param path the names that lead to the command, without the program's name. A space precedes
+     *     each name, so the path of the root command is empty.
      */
     private record Place(String path, List<Command> commands, List<Flag> flags) {}
 
@@ -44,16 +46,17 @@ public final class CompletionCommand {
                         shell("zsh", "source <(" + name + " completion zsh)", this::zsh));
     }
 
-    /** Writes the script for one shell. */
+    /** Generates the script for one shell. */
     private interface Script {
         String text();
     }
 
-    private Command shell(String shell, String load, Script script) {
+    /** Returns the subcommand that prints the script for one shell. */
+    private Command shell(String shell, String loadCommand, Script script) {
         return new Command(shell, "Generate the autocompletion script for " + shell)
                 .describe(
                         "Generate the autocompletion script for the %s shell.\n\nTo load it in the current session:\n\n\t%s"
-                                .formatted(shell, load))
+                                .formatted(shell, loadCommand))
                 .does(_ -> console.print(script.text()));
     }
 
@@ -63,6 +66,7 @@ public final class CompletionCommand {
         return places;
     }
 
+    /** Adds the places of a command and of all commands below it to {@code places}. */
     private static void collect(Command command, String path, List<Place> places) {
         List<Flag> flags = new ArrayList<>(command.ownFlags());
         flags.addAll(command.flagsFromAbove());
@@ -83,10 +87,12 @@ public final class CompletionCommand {
     // ---------------------------------------------------------------- bash and zsh
 
     /**
-     * Returns a {@code case} statement that finds the command in the typed line, and the first line
-     * of another one for what may follow that command.
+     * Returns the middle of the script for bash or zsh. It ends the caller's loop over the typed
+     * words with a {@code case} statement that collects the names of commands in {@code $path}. It
+     * then opens a second {@code case} statement on {@code $path}, which the caller fills and
+     * closes.
      */
-    private String cases(List<Place> places) {
+    private String caseStatements(List<Place> places) {
         StringBuilder script = new StringBuilder("    case \"$path $word\" in\n");
         for (Place place : places) {
             for (Command command : place.commands()) {
@@ -108,7 +114,7 @@ public final class CompletionCommand {
                           for word in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
                         """
                                 .formatted(root.name()));
-        script.append(cases(places));
+        script.append(caseStatements(places));
         for (Place place : places) {
             script.append("    \"%s\") words=\"%s\" ;;\n".formatted(place.path(), words(place)));
         }
@@ -136,18 +142,18 @@ public final class CompletionCommand {
                           for word in "${(@)words[2,CURRENT-1]}"; do
                         """
                                 .formatted(root.name()));
-        // In zsh, the variable path is the shell's search path.
+        // Rename the variable path, because in zsh it is the shell's search path.
         script.append(
-                cases(places)
+                caseStatements(places)
                         .replace("$path", "$path_of_words")
                         .replace(" path=", " path_of_words="));
         for (Place place : places) {
             StringJoiner items = new StringJoiner(" ");
             for (Command command : place.commands()) {
-                items.add(item(command.name(), command.shortText()));
+                items.add(zshItem(command.name(), command.shortText()));
             }
             for (Flag flag : place.flags()) {
-                items.add(item("--" + flag.name(), flag.usage()));
+                items.add(zshItem("--" + flag.name(), flag.usage()));
             }
             script.append("    \"%s\") items=(%s) ;;\n".formatted(place.path(), items));
         }
@@ -162,11 +168,14 @@ public final class CompletionCommand {
                 .toString();
     }
 
-    private static String item(String word, String text) {
-        return quoted(word.replace(":", "\\:") + ":" + text);
+    /**
+     * Formats a word and its description for zsh's {@code _describe}, which splits them at a colon.
+     */
+    private static String zshItem(String word, String text) {
+        return singleQuoted(word.replace(":", "\\:") + ":" + text);
     }
 
-    private static String quoted(String text) {
+    private static String singleQuoted(String text) {
         return "'" + text.replace("'", "'\\''") + "'";
     }
 
@@ -176,7 +185,7 @@ public final class CompletionCommand {
         String name = root.name();
         List<Place> places = places();
         StringJoiner paths = new StringJoiner(" ");
-        places.forEach(place -> paths.add(quoted(place.path())));
+        places.forEach(place -> paths.add(singleQuoted(place.path())));
         StringBuilder script =
                 new StringBuilder(
                         """
@@ -194,7 +203,7 @@ public final class CompletionCommand {
                         """
                                 .formatted(name, paths));
         for (Place place : places) {
-            String condition = "-n " + quoted("__%s_at \"%s\"".formatted(name, place.path()));
+            String condition = "-n " + singleQuoted("__%s_at \"%s\"".formatted(name, place.path()));
             for (Command command : place.commands()) {
                 script.append(
                         "complete -c %s %s -f -a %s -d %s\n"

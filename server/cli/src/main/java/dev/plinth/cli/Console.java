@@ -13,11 +13,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * The standard streams of a tool. {@link RawText} encodes all texts. Results are buffered until
- * {@link #flush}. Thread-safe; each line or block is written as a whole.
+ * The standard streams of a tool. {@link RawText} encodes all texts. Standard output is buffered
+ * until {@link #flush}. Thread-safe; each line or block is written as a whole.
  */
 public final class Console {
-    /** A stream cannot be written. */
+    /** Thrown if standard output or standard error cannot be written. */
     public static final class WriteFailure extends UncheckedIOException {
         private static final long serialVersionUID = 1L;
 
@@ -45,13 +45,13 @@ public final class Console {
         this.out = new BufferedOutputStream(out, BUFFER_BYTES);
         this.err = err;
         this.isOfProcess = isOfProcess;
-        this.isInputTerminal = isOfProcess && isTerminal(0);
-        this.isErrorTerminal = isOfProcess && isTerminal(2);
+        this.isInputTerminal = isOfProcess && isTerminal(/* descriptor= */ 0);
+        this.isErrorTerminal = isOfProcess && isTerminal(/* descriptor= */ 2);
     }
 
     /** Creates a console whose streams are not terminals. */
     public static Console of(InputStream in, OutputStream out, OutputStream err) {
-        return new Console(in, out, err, false);
+        return new Console(in, out, err, /* isOfProcess= */ false);
     }
 
     public static Console ofProcess() {
@@ -59,7 +59,7 @@ public final class Console {
                 new FileInputStream(FileDescriptor.in),
                 new FileOutputStream(FileDescriptor.out),
                 new FileOutputStream(FileDescriptor.err),
-                true);
+                /* isOfProcess= */ true);
     }
 
     private static boolean isTerminal(int descriptor) {
@@ -84,7 +84,7 @@ public final class Console {
     }
 
     public boolean isOutputTerminal() {
-        return isOfProcess && isTerminal(1);
+        return isOfProcess && isTerminal(/* descriptor= */ 1);
     }
 
     public boolean isErrorTerminal() {
@@ -128,6 +128,7 @@ public final class Console {
         errorText(line + "\n");
     }
 
+    /** Writes to the error stream, without adding a line break. */
     public void errorText(String text) {
         writeError(RawText.encode(text));
     }

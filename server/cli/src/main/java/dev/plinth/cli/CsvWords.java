@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Splits the value of a list flag as pflag does, which reads it as one record of CSV. A quoted part
- * may contain commas, and two quotes in it stand for one. Such lists come from {@code docker
- * --env-file}, for example, which does not remove the quotes around a value.
+ * Splits the value of a list flag like Go's flag library pflag, which reads it as one record of
+ * CSV. A quoted part may contain commas, and two quotes in it stand for one. Such lists come from
+ * {@code docker --env-file}, for example, which does not remove the quotes around a value.
  */
 final class CsvWords {
     private static final char QUOTE = '"';

@@ -10,6 +10,8 @@ public final class EditDistance {
      * memory to the length of {@code right}.
      */
     public static int between(String left, String right) {
+        // After round i, row[j] is the distance between the first i letters of left and the first j
+        // letters of right.
         int[] row = new int[right.length() + 1];
         for (int j = 0; j <= right.length(); j++) {
             row[j] = j;

@@ -17,57 +17,116 @@ public record Flag(
         String usage,
         boolean isRequired) {
     public static Flag text(String name, String initial, String usage) {
-        return new Flag(name, "", FlagType.STRING, initial, usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.STRING,
+                initial,
+                usage,
+                /* isRequired= */ false);
     }
 
     /** A flag that is off by default. */
     public static Flag bool(String name, String usage) {
-        return bool(name, false, usage);
+        return bool(name, /* initial= */ false, usage);
     }
 
     public static Flag bool(String name, boolean initial, String usage) {
-        return new Flag(name, "", FlagType.BOOL, String.valueOf(initial), usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.BOOL,
+                String.valueOf(initial),
+                usage,
+                /* isRequired= */ false);
     }
 
     public static Flag number(String name, long initial, String usage) {
-        return new Flag(name, "", FlagType.INT64, String.valueOf(initial), usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.INT64,
+                String.valueOf(initial),
+                usage,
+                /* isRequired= */ false);
     }
 
     public static Flag unsigned(String name, long initial, String usage) {
-        return new Flag(name, "", FlagType.UINT64, Long.toUnsignedString(initial), usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.UINT64,
+                Long.toUnsignedString(initial),
+                usage,
+                /* isRequired= */ false);
     }
 
     /**
-     * A flag for a duration that only Plinth's tool has. Its value may have spaces around the
-     * units.
+     * A duration flag that etcd's tools do not have. Its value may have spaces around the units.
      */
     public static Flag duration(String name, String initial, String usage) {
-        return new Flag(name, "", FlagType.OWN_DURATION, initial, usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.OWN_DURATION,
+                initial,
+                usage,
+                /* isRequired= */ false);
     }
 
-    /** A flag for a duration that etcd's tool has too, so it takes only Go's syntax. */
+    /** A duration flag that etcd's tools have too, so it takes only Go's syntax. */
     public static Flag goDuration(String name, String initial, String usage) {
-        return new Flag(name, "", FlagType.DURATION, initial, usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.DURATION,
+                initial,
+                usage,
+                /* isRequired= */ false);
     }
 
     /** A flag for a list of texts, separated by commas. It may be repeated. */
     public static Flag texts(String name, String initial, String usage) {
-        return new Flag(name, "", FlagType.STRINGS, initial, usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.STRINGS,
+                initial,
+                usage,
+                /* isRequired= */ false);
     }
 
     /** A flag for a decimal number. Unlike with {@link #number}, a prefix such as 0x is refused. */
     public static Flag count(String name, int initial, String usage) {
-        return new Flag(name, "", FlagType.COUNT, String.valueOf(initial), usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.COUNT,
+                String.valueOf(initial),
+                usage,
+                /* isRequired= */ false);
     }
 
     /** A flag for a list of decimal numbers, separated by commas. */
     public static Flag counts(String name, String initial, String usage) {
-        return new Flag(name, "", FlagType.COUNTS, initial, usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.COUNTS,
+                initial,
+                usage,
+                /* isRequired= */ false);
     }
 
     /** A flag that is given once for each text, so that a text may contain commas. */
     public static Flag repeated(String name, String usage) {
-        return new Flag(name, "", FlagType.STRING_ARRAY, "", usage, false);
+        return new Flag(
+                name,
+                /* shorthand= */ "",
+                FlagType.STRING_ARRAY,
+                /* initial= */ "",
+                usage,
+                /* isRequired= */ false);
     }
 
     /** Returns the flag with a one-letter name in addition. */
@@ -76,7 +135,7 @@ public record Flag(
     }
 
     public Flag required() {
-        return new Flag(name, shorthand, type, initial, usage, true);
+        return new Flag(name, shorthand, type, initial, usage, /* isRequired= */ true);
     }
 
     /** The flag's names as in messages: {@code -w, --write-out}. */

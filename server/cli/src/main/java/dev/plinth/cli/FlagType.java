@@ -3,7 +3,9 @@ package dev.plinth.cli;
 import dev.plinth.text.GoBoolean;
 import dev.plinth.text.GoDuration;
 
-/** The type of a flag's value, with pflag's name for it. */
+/**
+ * The type of a flag's value, with the name that Go's flag library pflag gives it in help texts.
+ */
 public enum FlagType {
     /** Any text. */
     STRING("string"),
@@ -11,7 +13,10 @@ public enum FlagType {
     BOOL(""),
     /** A signed number of 64 bits. */
     INT("int"),
-    /** The same as {@link #INT}, which pflag declares as another type. */
+    /**
+     * A signed number of 64 bits. It behaves like {@link #INT}, and exists because pflag has both
+     * types.
+     */
     INT64("int"),
     /** An unsigned number of 64 bits. */
     UINT64("uint"),
@@ -49,10 +54,10 @@ public enum FlagType {
             switch (this) {
                 case STRING, STRING_ARRAY -> {}
                 case STRINGS -> CsvWords.parse(value);
-                case COUNT -> GoNumbers.parseInt(value, 10);
+                case COUNT -> GoNumbers.parseInt(value, /* base= */ 10);
                 case COUNTS -> {
                     for (String word : CsvWords.parse(value)) {
-                        GoNumbers.parseInt(word.strip(), 10);
+                        GoNumbers.parseInt(word.strip(), /* base= */ 10);
                     }
                 }
                 case BOOL -> parseBool(value);

@@ -6,17 +6,23 @@ import org.jspecify.annotations.Nullable;
 
 /** Parses numbers like Go's package {@code strconv}, with the same error messages. */
 public final class GoNumbers {
-    /** The base of a number whose prefix names its base, as in Go. */
+    /**
+     * As a base, this means that the prefix of the number, such as {@code 0x}, chooses the base, as
+     * in Go.
+     */
     private static final int BY_PREFIX = 0;
 
     private GoNumbers() {}
 
-    /** Parses an unsigned 64-bit number in decimal, as in arguments. */
+    /** Parses an unsigned 64-bit number in decimal, which is how commands read their arguments. */
     public static long parseDecimalUint(String text) throws CommandFailure {
         return parseUint(text, 10);
     }
 
-    /** Parses a signed 64-bit number that may have a prefix for its base, as in flags. */
+    /**
+     * Parses a signed 64-bit number that may have a prefix for its base, as the values of flags
+     * may.
+     */
     public static long parseInt(String text) throws CommandFailure {
         return parseInt(text, BY_PREFIX);
     }
@@ -49,16 +55,20 @@ public final class GoNumbers {
             }
             return Double.parseDouble(text);
         } catch (NumberFormatException e) {
-            throw syntax("ParseFloat", text);
+            throw syntaxError("ParseFloat", text);
         }
     }
 
+    /**
+     * Parses a number of at most {@code bitsWithoutSign} bits. {@code function} is the name of Go's
+     * function, which error messages quote; {@code ParseUint} also refuses a sign.
+     */
     private static long parse(String function, String text, int base, int bitsWithoutSign)
             throws CommandFailure {
         boolean hasSign = text.startsWith("-") || text.startsWith("+");
         BigInteger value = base == BY_PREFIX ? GoInteger.parse(text) : inBase(text, base);
         if (value == null || (hasSign && function.equals("ParseUint"))) {
-            throw syntax(function, text);
+            throw syntaxError(function, text);
         }
         if (value.bitLength() > bitsWithoutSign) {
             throw new CommandFailure(
@@ -77,7 +87,7 @@ public final class GoNumbers {
         }
     }
 
-    private static CommandFailure syntax(String function, String text) {
+    private static CommandFailure syntaxError(String function, String text) {
         return new CommandFailure(
                 "strconv.%s: parsing %s: invalid syntax".formatted(function, GoText.quote(text)));
     }

@@ -9,13 +9,14 @@ import java.util.Locale;
 public final class GoText {
     private GoText() {}
 
-    /** Quotes a text like the verb {@code %q}. */
+    /** Quotes a text like Go's format {@code %q}. */
     public static String quote(String text) {
         return quote(text.getBytes(StandardCharsets.UTF_8));
     }
 
     /**
-     * Quotes bytes like the verb {@code %q}. Bytes that are not valid UTF-8 are escaped one by one.
+     * Quotes bytes like Go's format {@code %q}. Bytes that are not valid UTF-8 are escaped one by
+     * one.
      */
     public static String quote(byte[] bytes) {
         StringBuilder quoted = new StringBuilder(bytes.length + 2).append('"');
@@ -60,7 +61,7 @@ public final class GoText {
         }
     }
 
-    /** Like {@code strconv.IsPrint}. */
+    /** Whether Go's {@code strconv.IsPrint} accepts the character. */
     private static boolean isPrintable(int codePoint) {
         return switch (Character.getType(codePoint)) {
             case Character.CONTROL,
@@ -82,7 +83,8 @@ public final class GoText {
         String quoted =
                 JsonStrings.appendAsGo(new StringBuilder(), RawText.decode(bytes)).toString();
         for (int codePoint : quoted.codePoints().toArray()) {
-            // A lone surrogate stands for a byte that is not valid UTF-8.
+            // RawText.decode has turned each byte that is not valid UTF-8 into a lone surrogate. Go
+            // writes the replacement character for such a byte.
             if (Character.getType(codePoint) == Character.SURROGATE) {
                 json.append("\\ufffd");
             } else {

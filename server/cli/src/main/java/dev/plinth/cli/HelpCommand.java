@@ -8,13 +8,13 @@ public final class HelpCommand {
     private final Command root;
     private final Console console;
 
-    /** Knows the commands below {@code root}. */
+    /** Creates the help for {@code root} and all commands below it. */
     public HelpCommand(Command root, Console console) {
         this.root = root;
         this.console = console;
     }
 
-    /** The command. */
+    /** Returns the command {@code help}, for the caller to add to its tool. */
     public Command command() {
         return new Command("help [command]", "Help about any command")
                 .describe(
@@ -28,6 +28,7 @@ public final class HelpCommand {
 
     private void run(ParsedFlags flags) throws CommandFailure {
         List<String> words = new ArrayList<>(flags.arguments());
+        // Removes the names of the commands that it finds from words.
         Command command = CommandLine.find(root, words);
         boolean isUnknown = !words.isEmpty() && command == root;
         if (isUnknown && root.isStrict()) {

@@ -73,32 +73,35 @@ public final class HelpText {
         sorted.sort(Comparator.comparing(Flag::name));
         int width = 0;
         for (Flag flag : sorted) {
-            width = Math.max(width, left(flag).length());
+            width = Math.max(width, leftColumn(flag).length());
         }
         StringBuilder text = new StringBuilder();
         for (Flag flag : sorted) {
-            String left = left(flag);
+            String left = leftColumn(flag);
             text.append(left)
                     .append(" ".repeat(width - left.length() + FLAG_GAP))
                     .append(flag.usage())
-                    .append(initial(flag))
+                    .append(defaultSuffix(flag))
                     .append('\n');
         }
         return text.toString();
     }
 
-    private static String left(Flag flag) {
+    private static String leftColumn(Flag flag) {
         String start = flag.shorthand().isEmpty() ? "      --" : "  -" + flag.shorthand() + ", --";
         String label = flag.type().label();
         return start + flag.name() + (label.isEmpty() ? "" : " " + label);
     }
 
-    /** The default value, as the help shows it; empty if it is not worth showing. */
-    static String initial(Flag flag) {
+    /**
+     * Returns the text that follows a flag's description, such as {@code (default 5)}. It is empty
+     * if the default is empty, zero or false.
+     */
+    static String defaultSuffix(Flag flag) {
         String value = flag.initial();
-        boolean isNothing =
+        boolean isZeroValue =
                 value.isEmpty() || value.equals("0") || value.equals("false") || value.equals("0s");
-        if (isNothing) {
+        if (isZeroValue) {
             return "";
         }
         return switch (flag.type()) {

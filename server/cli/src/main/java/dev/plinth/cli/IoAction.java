@@ -10,8 +10,8 @@ public interface IoAction {
             throws IOException, InterruptedException, ToolFailure, CommandFailure;
 
     /**
-     * Prepares the code for {@link Command#does}. After an I/O error, it prints a line such as
-     * {@code plinth cluster: c/layout: permission denied}.
+     * Wraps {@code action} for {@link Command#does}. After an I/O error, the wrapper prints a line
+     * such as {@code plinth cluster: c/layout: permission denied}.
      *
      * @param program start of that line
      * @param code exit code after an I/O error

@@ -15,23 +15,24 @@ public final class ManualCommand {
     private final Command root;
     private final Console console;
 
-    /** Knows the commands below {@code root}. */
+    /** Creates the manual for {@code root} and all commands below it. */
     public ManualCommand(Command root, Console console) {
         this.root = root;
         this.console = console;
     }
 
-    /** The command. */
+    /** Returns the command {@code man}, for the caller to add to its tool. */
     public Command command() {
         return new Command("man [command]", "Prints a manual page, for example to `| man -l -`")
                 .flags(
                         Flag.text(
                                 DIRECTORY,
-                                "",
+                                /* initial= */ "",
                                 "write the pages of the command and of all below it there"))
                 .does(flags -> {
                     List<String> words = new ArrayList<>(flags.arguments());
-                    Command about = CommandLine.find(root, words);
+                    // Removes the names of the commands that it finds from words.
+                    Command subject = CommandLine.find(root, words);
                     if (!words.isEmpty()) {
                         String reason = "no command " + String.join(" ", words);
                         if (root.isStrict()) {
@@ -40,23 +41,24 @@ public final class ManualCommand {
                         throw ToolFailure.arguments(reason);
                     }
                     if (flags.isGiven(DIRECTORY)) {
-                        write(about, Path.of(flags.text(DIRECTORY)));
+                        writePages(subject, Path.of(flags.text(DIRECTORY)));
                     } else {
-                        console.print(page(about));
+                        console.print(page(subject));
                     }
                 });
     }
 
-    private static void write(Command about, Path directory) throws ToolFailure {
-        Path file = directory.resolve(title(about) + ".1");
+    /** Writes a file for the page of a command, and for that of each command below it. */
+    private static void writePages(Command subject, Path directory) throws ToolFailure {
+        Path file = directory.resolve(title(subject) + ".1");
         try {
             Files.createDirectories(directory);
-            Files.writeString(file, page(about));
+            Files.writeString(file, page(subject));
         } catch (IOException e) {
             throw ToolFailure.error("writing " + file + ": " + e);
         }
-        for (Command below : about.subcommands()) {
-            write(below, directory);
+        for (Command below : subject.subcommands()) {
+            writePages(below, directory);
         }
     }
 
@@ -106,10 +108,16 @@ public final class ManualCommand {
             if (!flag.type().label().isEmpty()) {
                 page.append(" \\fI").append(flag.type().label()).append("\\fR");
             }
-            page.append('\n').append(escaped(flag.usage() + HelpText.initial(flag))).append('\n');
+            page.append('\n')
+                    .append(escaped(flag.usage() + HelpText.defaultSuffix(flag)))
+                    .append('\n');
         }
     }
 
+    /**
+     * Escapes a line for roff, which would take a leading dot or apostrophe for the start of a
+     * formatting instruction.
+     */
     private static String escaped(String text) {
         String escaped = text.replace("\\", "\\e").replace("-", "\\-");
         return escaped.startsWith(".") || escaped.startsWith("'") ? "\\&" + escaped : escaped;

@@ -42,9 +42,9 @@ public final class ParsedFlags {
                 break;
             }
             if (word.startsWith("--")) {
-                at = parsed.longFlag(word, words, at);
+                at = parsed.parseLongFlag(word, words, at);
             } else if (word.length() > 1 && word.charAt(0) == '-') {
-                at = parsed.letters(word, words, at);
+                at = parsed.parseShorthands(word, words, at);
             } else {
                 parsed.arguments.add(word);
             }
@@ -58,7 +58,7 @@ public final class ParsedFlags {
      * @param next index of the following argument
      * @return index of the first argument that is not part of this flag
      */
-    private int longFlag(String word, List<String> words, int next) throws ToolFailure {
+    private int parseLongFlag(String word, List<String> words, int next) throws ToolFailure {
         int equals = word.indexOf('=');
         String name = equals < 0 ? word.substring(2) : word.substring(2, equals);
         if (name.isEmpty() || name.startsWith("-")) {
@@ -89,9 +89,9 @@ public final class ParsedFlags {
 
     /**
      * Parses {@code -w=json}, {@code -w json}, {@code -wjson}, or several flags that are on or off,
-     * such as {@code -li}. Parameters and result are those of {@link #longFlag}.
+     * such as {@code -li}. Parameters and result are those of {@link #parseLongFlag}.
      */
-    private int letters(String word, List<String> words, int next) throws ToolFailure {
+    private int parseShorthands(String word, List<String> words, int next) throws ToolFailure {
         for (int i = 1; i < word.length(); i++) {
             char letter = word.charAt(i);
             Flag flag = command.flagOfLetter(letter);
@@ -136,7 +136,9 @@ public final class ParsedFlags {
                 .formatted(GoText.quote(value), flag.title(), reason);
     }
 
-    /** Sets the value of a flag for the case that the command line has none. Ignores bad values. */
+    /**
+     * Sets the value that a flag has if it is not on the command line. An invalid value is ignored.
+     */
     public void fallBack(Flag flag, String value) {
         if (flag.type().refusal(value).isEmpty()) {
             fallbacks.put(flag.name(), value);
@@ -161,6 +163,7 @@ public final class ParsedFlags {
         return last(name) != null;
     }
 
+    /** Returns the flag's last value on the command line, or else its fallback, or else null. */
     private @Nullable String last(String name) {
         List<String> values = given.get(name);
         return values == null ? fallbacks.get(name) : values.getLast();
@@ -228,7 +231,7 @@ public final class ParsedFlags {
     }
 
     private int count(String name, String word, int min, int max) throws CommandFailure {
-        long value = GoNumbers.parseInt(word, 10);
+        long value = GoNumbers.parseInt(word, /* base= */ 10);
         if (value < min || value > max) {
             String reason = "expected " + min + " to " + max;
             throw new CommandFailure(invalid(flag(name), word, reason));
@@ -237,24 +240,25 @@ public final class ParsedFlags {
     }
 
     /**
-     * The value of a flag for one of several words, which may be in upper or lower case.
+     * Returns the choice whose word is the flag's value, in upper or lower case.
      *
-     * @param all what the user can choose
+     * @param all the choices
      * @param word returns the word for a choice
-     * @throws CommandFailure with all words if the value is none of them
+     * @throws CommandFailure if the value is the word of no choice. The message lists all words.
      */
     public <T> T choice(String name, T[] all, Function<T, String> word) throws CommandFailure {
         return choice(name, text(name), all, word);
     }
 
     /**
-     * The values of a flag for a list of choices, as in {@link #choice}. There must be at least
-     * one.
+     * Returns a choice for each word in a list flag, as {@link #choice} does for one word. An empty
+     * list is refused.
      */
     public <T> List<T> choices(String name, T[] all, Function<T, String> word)
             throws CommandFailure {
         List<String> words = texts(name);
         List<T> chosen = new ArrayList<>();
+        // An empty list counts as one empty word, so that it gets the error for an unknown choice.
         for (String each : words.isEmpty() ? List.of("") : words) {
             chosen.add(choice(name, each, all, word));
         }
@@ -305,7 +309,10 @@ public final class ParsedFlags {
         return arguments;
     }
 
-    /** The only argument. If there are more or none, the command fails with the complaint. */
+    /**
+     * Returns the only argument. If there are more or none, the command fails with {@code
+     * complaint} as its message.
+     */
     public String onlyArgument(String complaint) throws ToolFailure {
         if (arguments.size() != 1) {
             throw ToolFailure.arguments(complaint);

@@ -11,20 +11,25 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The arguments and variables of this process, byte for byte. The virtual machine decodes them with
- * the locale's charset, which loses other bytes: under the C locale, a key in UTF-8 would turn into
- * a different key.
+ * Reads the arguments and environment variables of this process without losing a byte. The virtual
+ * machine decodes them with the locale's charset, and so loses the bytes that are not valid in it:
+ * under the C locale, a key in UTF-8 would turn into a different key.
  */
 public final class ProcessWords {
     private ProcessWords() {}
 
-    /** Returns the arguments of {@code main}, decoded by {@link RawText}. */
+    /**
+     * Returns the arguments of this process, decoded by {@link RawText}.
+     *
+     * @param decoded the arguments as the virtual machine has passed them to {@code main}
+     */
     public static List<String> of(String[] decoded) {
         if (Arrays.stream(decoded).allMatch(ProcessWords::isPlain)) {
             return List.of(decoded);
         }
         try {
             List<String> all = split(Files.readAllBytes(Path.of("/proc/self/cmdline")));
+            // The program's arguments are the last words, after those of the virtual machine.
             return all.subList(all.size() - decoded.length, all.size());
         } catch (IOException | IndexOutOfBoundsException _) {
             return List.of(decoded);
@@ -35,6 +40,7 @@ public final class ProcessWords {
     public static Map<String, String> environment() {
         Map<String, String> decoded = System.getenv();
         for (Map.Entry<String, String> variable : decoded.entrySet()) {
+            // The virtual machine puts this replacement character where it cannot decode a byte.
             if (variable.getKey().contains("\uFFFD") || variable.getValue().contains("\uFFFD")) {
                 return rawEnvironment(decoded);
             }
@@ -65,12 +71,13 @@ public final class ProcessWords {
         return word.chars().allMatch(c -> c < 0x80 && c != '?');
     }
 
-    private static List<String> split(byte[] commandLine) {
+    /** Splits the content of a file of /proc in which a zero byte ends each word. */
+    private static List<String> split(byte[] content) {
         List<String> words = new ArrayList<>();
         int start = 0;
-        for (int i = 0; i < commandLine.length; i++) {
-            if (commandLine[i] == 0) {
-                words.add(RawText.decode(commandLine, start, i));
+        for (int i = 0; i < content.length; i++) {
+            if (content[i] == 0) {
+                words.add(RawText.decode(content, start, i));
                 start = i + 1;
             }
         }

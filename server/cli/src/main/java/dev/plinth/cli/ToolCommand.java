@@ -5,7 +5,10 @@ import static java.util.Objects.requireNonNull;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A command that is a class. Commands with much in common can then share code by inheritance. */
+/**
+ * The base class for commands whose code is a subclass instead of a lambda, so that similar
+ * commands can share code by inheritance.
+ */
 public abstract class ToolCommand {
     private final Command description;
     private @Nullable ParsedFlags flags;
@@ -14,6 +17,7 @@ public abstract class ToolCommand {
         this.description = description;
     }
 
+    /** Makes {@link #run} the action of the description, and returns the description. */
     public final Command command() {
         return description.does(given -> {
             flags = given;
@@ -32,7 +36,7 @@ public abstract class ToolCommand {
         return flags().arguments();
     }
 
-    /** One of {@link #arguments}. */
+    /** Returns the word at {@code index} in {@link #arguments}. */
     protected final String argument(int index) {
         return arguments().get(index);
     }

@@ -7,13 +7,16 @@ package dev.plinth.cli;
 public final class ToolFailure extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** All failures that have no special code. */
+    /** The exit code of all failures that have none of the codes below. */
     public static final int ERROR = 1;
 
     /** A {@linkplain Command#strict strict} command was used in a wrong way. */
     public static final int WRONG_USAGE = 2;
 
-    /** The client could not be created, or a lease could not be queried. */
+    /**
+     * The client could not be created, or a lease could not be queried. This is etcdctl's code,
+     * which happens to equal {@link #WRONG_USAGE}.
+     */
     public static final int BAD_CONNECTION = 2;
 
     /** The input is malformed. */
@@ -39,19 +42,19 @@ public final class ToolFailure extends Exception {
 
     /** Creates a failure with one of the codes above, or with another program's exit code. */
     public ToolFailure(int code, String message) {
-        this(code, message, false);
+        this(code, message, /* isSilent= */ false);
     }
 
     /** Creates a failure whose message has already been printed. */
     public static ToolFailure silent(int code) {
-        return new ToolFailure(code, "", true);
+        return new ToolFailure(code, /* message= */ "", /* isSilent= */ true);
     }
 
     public static ToolFailure error(String message) {
         return new ToolFailure(ERROR, message);
     }
 
-    /** {@link #ERROR} with the message of an exception. */
+    /** Creates a failure with the code {@link #ERROR} and the message of an exception. */
     public static ToolFailure of(Exception cause) {
         return error(String.valueOf(cause.getMessage()));
     }

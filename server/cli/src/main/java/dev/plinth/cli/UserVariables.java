@@ -4,9 +4,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Restores the user's variables for programs that a command starts. The launcher changes some for
- * the virtual machine, such as {@code LC_ALL}, and keeps the user's value in {@code
- * PLINTH_USER_LC_ALL}. An empty value means that the variable was not set.
+ * Restores the user's environment variables for programs that a command starts. The script that
+ * launches Plinth changes some variables for the virtual machine, and saves the user's values: that
+ * of {@code LC_ALL} in {@code PLINTH_USER_LC_ALL}, for example. An empty saved value means that the
+ * variable was not set.
  */
 public final class UserVariables {
     private static final List<String> CHANGED =
@@ -19,7 +20,10 @@ public final class UserVariables {
 
     private UserVariables() {}
 
-    /** Restores them in the environment of a new process. */
+    /**
+     * Puts the user's values back into {@code environment}, which is that of a new process, and
+     * removes the saved copies.
+     */
     public static void restore(Map<String, String> environment) {
         for (String name : CHANGED) {
             String former = environment.remove("PLINTH_USER_" + name);

@@ -13,7 +13,7 @@ import java.nio.file.Path;
 public final class FileErrors {
     private FileErrors() {}
 
-    /** {@code open PATH: no such file or directory}. */
+    /** Returns a text such as {@code open PATH: no such file or directory}. */
     public static String text(String operation, Path path, IOException error) {
         return operation + " " + path + ": " + reason(error);
     }
@@ -27,7 +27,10 @@ public final class FileErrors {
                 : String.valueOf(error.getMessage());
     }
 
-    /** Why Java cannot open a path that is not UTF-8, and the remedy, in one line. */
+    /**
+     * Returns a line that says why Java cannot open a path, and how to remedy that: either the path
+     * or the locale is not UTF-8.
+     */
     public static String notUtf8(String path) {
         return "UTF-8".equals(System.getProperty("sun.jnu.encoding"))
                 ? "the path %s is not valid UTF-8, so Java cannot open it; rename it, or use a symbolic link to it"
@@ -43,14 +46,14 @@ public final class FileErrors {
             case FileAlreadyExistsException _ -> "file exists";
             case DirectoryNotEmptyException _ -> "directory not empty";
             case NotDirectoryException _ -> "not a directory";
-            case FileSystemException e when e.getReason() != null -> lower(e.getReason());
+            case FileSystemException e when e.getReason() != null -> uncapitalize(e.getReason());
             case IOException e when e.getMessage() != null && !e.getMessage().isEmpty() ->
-                    lower(e.getMessage());
+                    uncapitalize(e.getMessage());
             default -> String.valueOf(error.getMessage());
         };
     }
 
-    private static String lower(String reason) {
+    private static String uncapitalize(String reason) {
         return Character.toLowerCase(reason.charAt(0)) + reason.substring(1);
     }
 }

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 public final class GoBoolean {
     private GoBoolean() {}
 
-    /** Returns null if the text is no boolean. */
+    /** Returns null if the text is not a boolean. */
     public static @Nullable Boolean parse(String text) {
         return switch (text) {
             case "1", "t", "T", "TRUE", "true", "True" -> true;

@@ -7,10 +7,14 @@ import java.util.Map;
  * Durations in Go's format, which etcd's flags and logs use: a series of decimal numbers with
  * units, such as {@code 300ms}, {@code 1.5h} or {@code 2h45m}. Values are nanoseconds in a long.
  *
- * <p>Only the parsing of fractions uses {@link BigDecimal}. Its initialization takes 30 ms, and
- * each start parses durations.
+ * <p>Only the parsing of fractions uses {@link BigDecimal}. The rest avoids that class, because its
+ * initialization takes 30 ms and every start of the program parses durations.
  */
 public final class GoDuration {
+    /**
+     * The nanoseconds in each unit. Like Go, it has both the micro sign and the Greek letter mu,
+     * which look alike.
+     */
     private static final Map<String, Long> UNITS =
             Map.of(
                     "ns", 1L,
@@ -46,29 +50,29 @@ public final class GoDuration {
         long total = 0;
         int at = 0;
         while (at < rest.length()) {
-            int digits = at;
+            int numberStart = at;
             while (at < rest.length() && isNumberPart(rest.charAt(at))) {
                 at++;
             }
-            String number = rest.substring(digits, at);
+            String number = rest.substring(numberStart, at);
             if (number.isEmpty()
                     || number.equals(".")
                     || number.indexOf('.') != number.lastIndexOf('.')) {
                 throw invalid(text);
             }
-            int letters = at;
+            int unitStart = at;
             while (at < rest.length() && !isNumberPart(rest.charAt(at))) {
                 at++;
             }
-            if (letters == at) {
+            if (unitStart == at) {
                 throw new IllegalArgumentException(
                         "time: missing unit in duration \"" + text + "\"");
             }
-            Long unit = UNITS.get(rest.substring(letters, at));
+            Long unit = UNITS.get(rest.substring(unitStart, at));
             if (unit == null) {
                 throw new IllegalArgumentException(
                         "time: unknown unit \""
-                                + rest.substring(letters, at)
+                                + rest.substring(unitStart, at)
                                 + "\" in duration \""
                                 + text
                                 + "\"");
@@ -95,7 +99,10 @@ public final class GoDuration {
         return text;
     }
 
-    /** Drops what is less than a nanosecond. */
+    /**
+     * Returns {@code number} times {@code unit}, which is in nanoseconds. Drops any fraction of a
+     * nanosecond.
+     */
     private static long nanos(String number, long unit) {
         if (number.indexOf('.') < 0) {
             return Math.multiplyExact(Long.parseLong(number), unit);

@@ -1,6 +1,6 @@
 package dev.plinth.text;
 
-/** Formats strings as JSON, in the two ways that etcd uses. Any thread. */
+/** Formats strings as JSON, in the two ways that etcd uses. Thread-safe. */
 public final class JsonStrings {
     private static final char[] HEX = "0123456789abcdef".toCharArray();
 
@@ -22,7 +22,8 @@ public final class JsonStrings {
 
     /**
      * Appends a string like Go's {@code encoding/json}, which also escapes characters with a
-     * special meaning in HTML and JavaScript. Other members compare the result byte by byte.
+     * special meaning in HTML and JavaScript. The result must be the same as etcd's, because
+     * members of a cluster compare such JSON byte by byte.
      */
     public static StringBuilder appendAsGo(StringBuilder out, String text) {
         out.append('"');

@@ -5,7 +5,8 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * Converts between bytes and strings without losing a byte. Decodes valid UTF-8 as usual, and turns
- * every other byte into the lone surrogate {@code DC00 + byte}, which decoded text never contains.
+ * every other byte into the lone surrogate {@code 0xDC00 + byte}, which valid UTF-8 never decodes
+ * to.
  */
 public final class RawText {
     private static final int ESCAPE = 0xDC00;
@@ -61,6 +62,10 @@ public final class RawText {
         return bytes.toByteArray();
     }
 
+    /**
+     * Whether the character stands for an invalid byte, and is not the second half of a surrogate
+     * pair.
+     */
     private static boolean isEscaped(String text, int index) {
         char c = text.charAt(index);
         return c >= ESCAPE + 0x80
@@ -69,7 +74,8 @@ public final class RawText {
     }
 
     /**
-     * Length of the valid UTF-8 sequence that starts here, or 0. Overlong sequences are invalid.
+     * Returns the length of the valid UTF-8 sequence that starts at {@code at} and ends before
+     * {@code to}, or 0 if there is none. Overlong sequences are invalid.
      */
     public static int sequenceLength(byte[] bytes, int at, int to) {
         int first = bytes[at] & 0xFF;
@@ -86,6 +92,7 @@ public final class RawText {
             }
         }
         int second = bytes[at + 1] & 0xFF;
+        // Refuse overlong forms (E0, F0), surrogates (ED), and code points above U+10FFFF (F4).
         boolean isValid =
                 switch (first) {
                     case 0xE0 -> second >= 0xA0;

@@ -14,15 +14,23 @@ public final class Secrets {
     /** What stands in place of a secret. */
     public static final String HIDDEN = "(hidden)";
 
+    /** The flags whose whole value is a secret. */
     private static final Pattern SECRET_FLAG =
             Pattern.compile("(?i)(?!no-)[\\w-]*(password|secret|jwt-token)");
 
     /** The flags whose value may be {@code name:password}. */
     private static final Pattern USER_FLAG = Pattern.compile("(?i)([\\w-]*-)?user");
 
+    /**
+     * A word that is a flag. The groups are the name with its dashes, the name alone, and the value
+     * after an equals sign, if any.
+     */
     private static final Pattern FLAG = Pattern.compile("(?s)(-+([\\w-]+))(?:=(.*))?");
+
+    /** The start of {@code --name=value} in a message. Group 1 is the name. */
     private static final Pattern FLAG_IN_TEXT = Pattern.compile("(?<![\\w-])-+([\\w-]+)=");
-    private static final Pattern BEFORE_URL = Pattern.compile("(?<=://)");
+
+    private static final Pattern AFTER_SCHEME = Pattern.compile("(?<=://)");
 
     /**
      * The login of a URL, in the text after {@code ://}. A password may contain any character, so
@@ -31,8 +39,8 @@ public final class Secrets {
     private static final Pattern LOGIN = Pattern.compile("(?s)^[^/].*(?=@|%40)");
 
     /**
-     * A login of the form {@code name:password} before an at sign, without a scheme before it. It
-     * may be the value of a parameter.
+     * A login of the form {@code name:password@} that follows no scheme. It starts a word, or
+     * follows a quote, a comma or an equals sign.
      */
     private static final Pattern BARE_LOGIN =
             Pattern.compile("(?<![^\\s\"=,])[\\w.-]++:(?!//)\\S+(?=@|%40)");
@@ -44,7 +52,10 @@ public final class Secrets {
     private static final Pattern KEY_AS_BUCKET =
             Pattern.compile("(?i)(?<=s3://)[\\w.-]+:[^\\s\"]+");
 
-    /** A parameter of a URL, except for those of an S3 URL that are known to be harmless. */
+    /**
+     * A query parameter of a URL, unless it is one of the S3 parameters that are known to be
+     * harmless. Group 1 is its name with the equals sign, if it has one.
+     */
     private static final Pattern PARAMETER =
             Pattern.compile(
                     "(?<=[?&])(?!(?:endpoint|region|style|ca-file|credentials-file)="
@@ -98,6 +109,7 @@ public final class Secrets {
     public static String inText(String text) {
         for (Matcher flag = FLAG_IN_TEXT.matcher(text); flag.find(); ) {
             if (holdsSecret(flag.group(1))) {
+                // The end of the value is unknown, so all the rest of the text counts as the value.
                 return withoutLoginsAndKeys(text.substring(0, flag.end()))
                         + inValue(flag.group(1), text.substring(flag.end()));
             }
@@ -110,7 +122,7 @@ public final class Secrets {
     }
 
     private static String withoutLoginsAndKeys(String text) {
-        String[] parts = BEFORE_URL.split(KEY.matcher(text).replaceAll(HIDDEN));
+        String[] parts = AFTER_SCHEME.split(KEY.matcher(text).replaceAll(HIDDEN));
         for (int i = 1; i < parts.length; i++) {
             parts[i] = LOGIN.matcher(parts[i]).replaceFirst(HIDDEN);
             parts[i] = PARAMETER.matcher(parts[i]).replaceAll("$1" + HIDDEN);

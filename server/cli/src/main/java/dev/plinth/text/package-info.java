@@ -1,6 +1,6 @@
 /**
- * Values and messages as text, in the same form for the server and the tools: Go's syntax of
- * booleans, numbers and durations, JSON strings, errors of files, and secrets that must not show.
+ * Parses and formats text in the same way for the server and the tools: booleans, numbers and
+ * durations in Go's syntax, JSON strings, and file errors. It also hides secrets in messages.
  */
 @NullMarked
 package dev.plinth.text;

@@ -3,7 +3,7 @@ package dev.plinth.client;
 import dev.plinth.api.etcdserverpb.AlarmMember;
 
 /**
- * An alarm. It stays active, in the state that all members share, until it is disarmed.
+ * An alarm. All members know it, and it stays active until it is disarmed.
  *
  * @param member id of the member that raised it
  */

@@ -31,7 +31,8 @@ public final class AsyncKv {
     private final Namespace namespace;
 
     /**
-     * Keeps reads from going back in time; null unless the view is {@link PlinthClient#ordered}.
+     * Keeps reads from going back in time; null unless this belongs to a client from {@link
+     * PlinthClient#ordered}.
      */
     private final @Nullable OrderingGuard ordering;
 
@@ -46,7 +47,7 @@ public final class AsyncKv {
         this.ordering = ordering;
     }
 
-    /** Returns the current item of a key, if the key exists. */
+    /** Returns a key with its current value and revisions, if the key exists. */
     public CompletableFuture<Optional<KeyValue>> get(Bytes key) {
         if (ordering != null) {
             return range(Range.key(key)).thenApply(RangeResult::first);
@@ -54,7 +55,7 @@ public final class AsyncKv {
         // The same as above, without the second future that thenApply creates.
         return calls.call(
                 KVGrpc.getRangeMethod(),
-                Range.key(key).on(namespace),
+                Range.key(key).toRequest(namespace),
                 options,
                 response -> RangeResult.of(response, namespace).first());
     }
@@ -69,7 +70,7 @@ public final class AsyncKv {
     private CompletableFuture<RangeResult> sendRange(Range range) {
         return calls.call(
                 KVGrpc.getRangeMethod(),
-                range.on(namespace),
+                range.toRequest(namespace),
                 options,
                 response -> RangeResult.of(response, namespace));
     }
@@ -78,7 +79,7 @@ public final class AsyncKv {
      * Whether to try a streamed read for this range. Servers do not stream reads with bounds on
      * revisions, and a stream cannot be repeated on another member to keep reads in order.
      */
-    boolean streams(Range range) {
+    boolean mayStream(Range range) {
         RangeRequest request = range.settings();
         boolean isFiltered =
                 request.getMinModRevision() != 0
@@ -89,12 +90,12 @@ public final class AsyncKv {
     }
 
     /** Starts a streamed read of a range, which arrives in key order and all at one revision. */
-    BlockingClientCall<?, RangeStreamResponse> parts(Range range) {
+    BlockingClientCall<?, RangeStreamResponse> openStream(Range range) {
         return ClientCalls.blockingV2ServerStreamingCall(
-                calls.identified(options, Await.result(calls.streamToken())),
+                calls.channelWithToken(options, Await.result(calls.streamToken())),
                 KVGrpc.getRangeStreamMethod(),
                 io.grpc.CallOptions.DEFAULT.withWaitForReady(),
-                range.on(namespace));
+                range.toRequest(namespace));
     }
 
     /** Waits for the next part of a streamed read. Returns null after the last one. */
@@ -104,6 +105,7 @@ public final class AsyncKv {
                     parts.read(calls.timeLimit(options).toNanos(), TimeUnit.NANOSECONDS);
             return part == null ? null : RangeResult.of(part.getRangeResponse(), namespace);
         } catch (StatusException e) {
+            // understood() turns the status of a broken connection into UNAVAILABLE.
             throw EtcdException.of(RpcClient.understood(e.getStatus()));
         } catch (TimeoutException _) {
             throw EtcdException.of(Reason.DEADLINE_EXCEEDED);
@@ -114,12 +116,12 @@ public final class AsyncKv {
     }
 
     /**
-     * Remembers that the server does not support streamed reads (etcd before 3.7), so that none is
-     * tried again.
+     * Handles the failure of a streamed read. If the server does not support such reads (etcd
+     * before 3.7), the client tries none again.
      */
     void streamFailed(EtcdException why) {
         if (why.code() == Code.UNIMPLEMENTED) {
-            calls.forgetRangeStreams();
+            calls.disableRangeStreams();
         }
     }
 
@@ -132,9 +134,9 @@ public final class AsyncKv {
     public CompletableFuture<PutResult> put(Put put) {
         return calls.call(
                 KVGrpc.getPutMethod(),
-                put.on(namespace),
+                put.toRequest(namespace),
                 options,
-                response -> noted(PutResult.of(response, namespace)));
+                response -> noteRevision(PutResult.of(response, namespace)));
     }
 
     /** Deletes a key. */
@@ -146,9 +148,9 @@ public final class AsyncKv {
     public CompletableFuture<DeleteResult> delete(Delete delete) {
         return calls.call(
                 KVGrpc.getDeleteRangeMethod(),
-                delete.on(namespace),
+                delete.toRequest(namespace),
                 options,
-                response -> noted(DeleteResult.of(response, namespace)));
+                response -> noteRevision(DeleteResult.of(response, namespace)));
     }
 
     /** Runs several operations as one transaction. */
@@ -161,11 +163,12 @@ public final class AsyncKv {
     private CompletableFuture<TxnResult> sendTxn(Txn txn) {
         return calls.call(
                 KVGrpc.getTxnMethod(),
-                txn.on(namespace),
+                txn.toRequest(namespace),
                 options,
-                response -> noted(TxnResult.of(response, namespace)));
+                response -> noteRevision(TxnResult.of(response, namespace)));
     }
 
+    /** Sends a transaction as it is: its keys must already have the namespace's prefix. */
     CompletableFuture<TxnResponse> rawTxn(TxnRequest request) {
         return calls.call(
                 KVGrpc.getTxnMethod(),
@@ -196,8 +199,11 @@ public final class AsyncKv {
                 response -> Header.of(response.getHeader()));
     }
 
-    /** Remembers the revision of a result, so that later reads are not older, and returns it. */
-    private <R extends OpResult> R noted(R result) {
+    /**
+     * Tells {@link #ordering} the revision of a result, so that later reads are not older. Returns
+     * the result.
+     */
+    private <R extends OpResult> R noteRevision(R result) {
         if (ordering != null) {
             ordering.saw(result.header().revision());
         }

@@ -35,20 +35,24 @@ public final class AsyncLeases {
         return calls;
     }
 
-    /** Grants a lease. The protocol counts in seconds, at least one, so the time is rounded up. */
-    <R> CompletableFuture<R> grant(Duration ttl, Function<LeaseGrantResponse, R> reading) {
+    /**
+     * Grants a lease, and converts the response with {@code toResult}. The time to live is rounded
+     * up to whole seconds, and to at least one, because the protocol counts in seconds.
+     */
+    <R> CompletableFuture<R> grant(Duration ttl, Function<LeaseGrantResponse, R> toResult) {
         long seconds = Math.max(1, ttl.plusNanos(999_999_999).toSeconds());
         return calls.call(
                 LeaseGrpc.getLeaseGrantMethod(),
                 LeaseGrantRequest.newBuilder().setTTL(seconds).build(),
                 options,
-                reading);
+                toResult);
     }
 
     /**
      * Revokes a lease and deletes its keys.
      *
-     * @return fails with {@link EtcdException.LeaseNotFound} if the lease does not exist
+     * @return a future that fails with {@link EtcdException.LeaseNotFound} if the lease does not
+     *     exist
      */
     public CompletableFuture<Header> revoke(long lease) {
         return calls.call(
@@ -62,14 +66,15 @@ public final class AsyncLeases {
      * Returns the state of a lease.
      *
      * @param withKeys whether to include the attached keys
-     * @return fails with {@link EtcdException.LeaseNotFound} if the lease does not exist
+     * @return a future that fails with {@link EtcdException.LeaseNotFound} if the lease does not
+     *     exist
      */
     public CompletableFuture<LeaseInfo> info(long lease, boolean withKeys) {
         return calls.call(
                 LeaseGrpc.getLeaseTimeToLiveMethod(),
                 LeaseTimeToLiveRequest.newBuilder().setID(lease).setKeys(withKeys).build(),
                 options,
-                this::info);
+                this::toInfo);
     }
 
     /**
@@ -92,7 +97,7 @@ public final class AsyncLeases {
                 });
     }
 
-    private LeaseInfo info(LeaseTimeToLiveResponse response) {
+    private LeaseInfo toInfo(LeaseTimeToLiveResponse response) {
         // The server returns -1 if there is no such lease.
         if (response.getTTL() < 0) {
             throw EtcdException.of(Reason.LEASE_NOT_FOUND);
@@ -103,7 +108,7 @@ public final class AsyncLeases {
                 Duration.ofSeconds(response.getTTL()),
                 Duration.ofSeconds(response.getGrantedTTL()),
                 response.getKeysList().stream()
-                        .filter(namespace::holds)
+                        .filter(namespace::contains)
                         .map(namespace::strip)
                         .toList());
     }

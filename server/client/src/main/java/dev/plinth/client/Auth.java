@@ -24,8 +24,9 @@ import io.grpc.MethodDescriptor;
 import java.util.List;
 
 /**
- * Manages users, roles and permissions. Methods block until the response arrives and throw an
- * {@link EtcdException}. Keys in permissions are full server keys, even in a namespace view.
+ * Manages users, roles and permissions. Methods block until the response arrives. If a request
+ * fails, they throw an {@link EtcdException}. Keys in permissions are sent as they are: the prefix
+ * of {@link PlinthClient#namespace(Bytes)} is not added.
  */
 public final class Auth {
     private final Calls calls;

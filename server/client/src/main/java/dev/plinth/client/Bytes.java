@@ -105,6 +105,7 @@ public final class Bytes implements Comparable<Bytes> {
      */
     public @Nullable Bytes prefixEnd() {
         ByteString end = KeyBytes.prefixEnd(content);
+        // In etcd's protocol, a single zero byte stands for a range without an end.
         return end.equals(KeyBytes.ZERO) ? null : of(end);
     }
 
@@ -146,7 +147,10 @@ public final class Bytes implements Comparable<Bytes> {
         return content.hashCode();
     }
 
-    /** Printable ASCII characters as they are, all other bytes as {@code \xHH}. */
+    /**
+     * Shows printable ASCII characters as they are, and the backslash and all other bytes as {@code
+     * \xHH}.
+     */
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder(size());

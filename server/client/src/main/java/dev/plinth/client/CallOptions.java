@@ -7,10 +7,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Options for all calls of a view of the client; see {@link PlinthClient#with}.
+ * Options for calls. {@link PlinthClient#with} returns a view of the client that uses them for all
+ * its calls.
  *
  * @param deadline time limit for a call including its retries; null for the client's default. It
- *     does not apply to watches, lease renewals and the waiting of recipes.
+ *     does not apply to watches, to keep-alives, or to the time that a recipe such as a mutex waits
+ *     for other clients.
  * @param requiresLeader whether a member without a leader rejects calls at once, and ends its
  *     streams when it loses the leader
  * @param metadata extra headers to send; names and values are ASCII
@@ -18,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 public record CallOptions(
         @Nullable Duration deadline, boolean requiresLeader, Map<String, String> metadata) {
     /** The client's default deadline, no leader required, no extra headers. */
-    public static final CallOptions DEFAULT = new CallOptions(null, false, Map.of());
+    public static final CallOptions DEFAULT =
+            new CallOptions(/* deadline= */ null, /* requiresLeader= */ false, Map.of());
 
     public CallOptions {
         metadata = Map.copyOf(metadata);
@@ -36,7 +39,7 @@ public record CallOptions(
 
     /** Returns a copy that makes members without a leader reject calls. */
     public CallOptions withRequiredLeader() {
-        return new CallOptions(deadline, true, metadata);
+        return new CallOptions(deadline, /* requiresLeader= */ true, metadata);
     }
 
     /**
@@ -50,8 +53,11 @@ public record CallOptions(
         return new CallOptions(deadline, requiresLeader, more);
     }
 
-    /** The options that matter to a stream. Views that differ in them cannot share a stream. */
-    CallOptions ofStreams() {
-        return new CallOptions(null, requiresLeader, metadata);
+    /**
+     * Returns only the options that matter to a stream. Views that differ in them cannot share a
+     * stream.
+     */
+    CallOptions forStreams() {
+        return new CallOptions(/* deadline= */ null, requiresLeader, metadata);
     }
 }

@@ -33,7 +33,7 @@ final class Calls {
     }
 
     /** Remembers that a server does not support streamed reads. */
-    void forgetRangeStreams() {
+    void disableRangeStreams() {
         streamsRanges = false;
     }
 
@@ -46,7 +46,7 @@ final class Calls {
         return options.deadline() == null ? defaultDeadline : options.deadline();
     }
 
-    /** Starts a virtual thread for each task, so tasks may block. */
+    /** Returns an executor that starts a virtual thread for each task, so tasks may block. */
     Executor executor() {
         return executor;
     }
@@ -54,25 +54,31 @@ final class Calls {
     /**
      * Makes a call. Cancelling the future cancels the call.
      *
-     * @param reading converts the response into the result
+     * @param toResult converts the response into the result
      */
     <Q, A, R> CompletableFuture<R> call(
-            MethodDescriptor<Q, A> method, Q request, CallOptions options, Function<A, R> reading) {
+            MethodDescriptor<Q, A> method,
+            Q request,
+            CallOptions options,
+            Function<A, R> toResult) {
         return rpc.call(
                 method,
                 request,
                 headers(options),
                 Deadline.after(timeLimit(options).toNanos(), TimeUnit.NANOSECONDS),
-                reading);
+                toResult);
     }
 
-    /** Gets the token for a stream that is about to be opened. */
+    /** Gets the authentication token for a stream that is about to be opened. */
     CompletableFuture<String> streamToken() {
         return rpc.streamToken();
     }
 
-    /** Returns a channel that sends the token, for calls made without this class. */
-    Channel identified(CallOptions options, String token) {
+    /**
+     * Returns a channel that adds the token and the options' headers to each call. It is for
+     * streaming calls, which {@link #call} cannot make.
+     */
+    Channel channelWithToken(CallOptions options, String token) {
         return rpc.identified(headers(options), token);
     }
 

@@ -39,12 +39,12 @@ public final class Cluster {
 
     /** Adds a voting member. Start the new member after this call. */
     public ClusterMember add(List<String> peerUrls) {
-        return add(peerUrls, false);
+        return add(peerUrls, /* isLearner= */ false);
     }
 
     /** Adds a learner: a member without a vote. Promote it once it has caught up. */
     public ClusterMember addLearner(List<String> peerUrls) {
-        return add(peerUrls, true);
+        return add(peerUrls, /* isLearner= */ true);
     }
 
     private ClusterMember add(List<String> peerUrls, boolean isLearner) {

@@ -6,8 +6,9 @@ import dev.plinth.api.etcdserverpb.Compare.CompareResult;
 import dev.plinth.api.etcdserverpb.Compare.CompareTarget;
 
 /**
- * A condition of a {@link Txn} on one key, or on every key of a range. A key that does not exist
- * has the revisions, version and lease 0. It has no value, so a condition on its value is false.
+ * A condition of a {@link Txn} on one key, or on every key of a range. For a key that does not
+ * exist, both revisions, the version and the lease count as 0. Such a key has no value, so a
+ * condition on its value is false.
  */
 public final class Cmp {
     private final KeyRange keys;
@@ -70,17 +71,17 @@ public final class Cmp {
         return new OfValue(keys);
     }
 
-    /** The key does not exist. */
+    /** Returns the condition that the key does not exist. */
     public static Cmp absent(Bytes key) {
         return createRevision(key).is(0);
     }
 
-    /** The key exists. */
+    /** Returns the condition that the key exists. */
     public static Cmp present(Bytes key) {
         return createRevision(key).isGreaterThan(0);
     }
 
-    Compare on(Namespace namespace) {
+    Compare toCompare(Namespace namespace) {
         Namespace.Interval interval = namespace.interval(keys);
         return comparison.toBuilder().setKey(interval.key()).setRangeEnd(interval.end()).build();
     }

@@ -14,7 +14,7 @@ public final class Delete implements Op {
 
     /** Deletes a range of keys. */
     public static Delete of(KeyRange keys) {
-        return new Delete(keys, false);
+        return new Delete(keys, /* wantsPrevious= */ false);
     }
 
     /** Deletes one key. */
@@ -29,10 +29,10 @@ public final class Delete implements Op {
 
     /** Includes the deleted items in the result. */
     public Delete withPrevious() {
-        return new Delete(keys, true);
+        return new Delete(keys, /* wantsPrevious= */ true);
     }
 
-    DeleteRangeRequest on(Namespace namespace) {
+    DeleteRangeRequest toRequest(Namespace namespace) {
         Namespace.Interval interval = namespace.interval(keys);
         return DeleteRangeRequest.newBuilder()
                 .setKey(interval.key())

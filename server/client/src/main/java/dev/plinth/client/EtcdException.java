@@ -37,7 +37,11 @@ public sealed class EtcdException extends RuntimeException {
         private final long compactRevision;
 
         private Compacted(long compactRevision) {
-            super(Reason.COMPACTED, Reason.COMPACTED.code(), Reason.COMPACTED.text(), null);
+            super(
+                    Reason.COMPACTED,
+                    Reason.COMPACTED.code(),
+                    Reason.COMPACTED.text(),
+                    /* cause= */ null);
             this.compactRevision = compactRevision;
         }
 
@@ -56,7 +60,7 @@ public sealed class EtcdException extends RuntimeException {
                     Reason.LEASE_NOT_FOUND,
                     Reason.LEASE_NOT_FOUND.code(),
                     Reason.LEASE_NOT_FOUND.text(),
-                    null);
+                    /* cause= */ null);
         }
     }
 
@@ -130,7 +134,7 @@ public sealed class EtcdException extends RuntimeException {
         String message = message(status);
         Throwable cause = status.asRuntimeException();
         return switch (reason) {
-            case COMPACTED -> new Compacted(0);
+            case COMPACTED -> new Compacted(/* compactRevision= */ 0);
             case LEASE_NOT_FOUND -> new LeaseNotFound();
             case PERMISSION_DENIED,
                     AUTHENTICATION_FAILED,
@@ -161,7 +165,7 @@ public sealed class EtcdException extends RuntimeException {
     }
 
     static EtcdException invalid(String message) {
-        return new Refused(Reason.OTHER, Code.INVALID_ARGUMENT, message, null);
+        return new Refused(Reason.OTHER, Code.INVALID_ARGUMENT, message, /* cause= */ null);
     }
 
     /**
@@ -173,7 +177,8 @@ public sealed class EtcdException extends RuntimeException {
         boolean mayBeDone =
                 switch (status.getCode()) {
                     case UNAVAILABLE, DEADLINE_EXCEEDED, CANCELLED, INTERNAL, DATA_LOSS -> true;
-                    // A few rejections have this code, too, but they have known texts.
+                    // The server also rejects some writes with this code, but then with a known
+                    // text.
                     case UNKNOWN -> reason == Reason.OTHER;
                     default -> false;
                 };
@@ -188,14 +193,16 @@ public sealed class EtcdException extends RuntimeException {
      * or plain text.
      */
     static EtcdException ofCancelReason(String text) {
-        String bare = GoStatus.description(text);
-        Reason reason = Reason.of(bare);
+        String description = GoStatus.description(text);
+        Reason reason = Reason.of(description);
         return reason == Reason.OTHER
-                ? new Refused(reason, Code.FAILED_PRECONDITION, bare, null)
+                ? new Refused(reason, Code.FAILED_PRECONDITION, description, /* cause= */ null)
                 : of(reason);
     }
 
-    /** The server's text. The code precedes it if the client does not know the error. */
+    /**
+     * Returns the server's text, preceded by the status code if the client does not know the error.
+     */
     private static String message(Status status) {
         String description = status.getDescription();
         return description == null

@@ -22,8 +22,8 @@ public final class KeepAlive implements AutoCloseable {
     }
 
     /** Starts renewing. The first response must arrive within the time limit. */
-    KeepAlive start(Duration firstResponse) {
-        renewer.join(lease, firstResponse.toNanos(), listener);
+    KeepAlive start(Duration firstResponseTimeout) {
+        renewer.join(lease, firstResponseTimeout.toNanos(), listener);
         return this;
     }
 
@@ -33,9 +33,9 @@ public final class KeepAlive implements AutoCloseable {
     }
 
     /**
-     * Completes once, when the lease is no longer kept alive. Until then, a server has confirmed
-     * the lease within its time to live. Dependent stages run on a virtual thread of the client,
-     * from which {@link LeaseRenewer} reports the loss, or on the thread that calls {@link #close}.
+     * Returns a future that completes when the lease is no longer kept alive, for example because
+     * no server has confirmed it within its time to live. Dependent stages run on a virtual thread
+     * of the client, or on the thread that calls {@link #close}.
      */
     public CompletableFuture<LossReason> lost() {
         return lost.copy();
@@ -45,8 +45,8 @@ public final class KeepAlive implements AutoCloseable {
      * Registers a callback for the end of the keep-alive. It runs at once if the keep-alive has
      * already ended.
      */
-    public void onLost(Consumer<LossReason> told) {
-        var _ = lost.thenAccept(told);
+    public void onLost(Consumer<LossReason> callback) {
+        var _ = lost.thenAccept(callback);
     }
 
     /** Whether the lease is still kept alive, as far as this client knows. */

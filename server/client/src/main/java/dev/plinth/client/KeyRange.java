@@ -19,8 +19,8 @@ public sealed interface KeyRange {
         private static final Bytes SMALLEST = Bytes.copyOf(new byte[1]);
 
         /**
-         * Checks the order. It also rejects an empty end and a single zero byte, which have other
-         * meanings in the protocol.
+         * Checks the order. It also rejects an end that is empty or a single zero byte, because the
+         * protocol takes those to mean one key and no end.
          */
         public Between {
             if (from.compareTo(toExclusive) >= 0 || SMALLEST.compareTo(toExclusive) >= 0) {

@@ -2,7 +2,7 @@ package dev.plinth.client;
 
 /**
  * A key and its value at some revision. If the key was deleted at that revision, only {@code key}
- * and {@code modRevision} are set; the value is empty and the numbers are 0.
+ * and {@code modRevision} are set; the value is empty and the other numbers are 0.
  *
  * @param key never empty
  * @param value may be empty

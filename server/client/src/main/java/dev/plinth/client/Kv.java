@@ -14,9 +14,10 @@ import java.util.stream.StreamSupport;
  * Reads and writes keys. Methods block until the response arrives, which suits virtual threads.
  * {@link #async} offers the same methods without blocking.
  *
- * <p>All methods throw an {@link EtcdException}: {@link EtcdException.OutcomeUnknown} if a write
- * was sent but not answered, {@link EtcdException.Cancelled} if the thread is interrupted while it
- * waits, other subclasses depending on the server's response.
+ * <p>If a call fails, the method throws an {@link EtcdException}: {@link
+ * EtcdException.OutcomeUnknown} if a write was sent but not answered, {@link
+ * EtcdException.Cancelled} if the thread is interrupted while it waits, and otherwise a subclass
+ * that depends on the server's response.
  */
 public final class Kv extends RawKv {
     private final AsyncKv async;
@@ -30,7 +31,7 @@ public final class Kv extends RawKv {
         return async;
     }
 
-    /** Returns the current item of a key, if the key exists. */
+    /** Returns a key with its current value and revisions, if the key exists. */
     public Optional<KeyValue> get(Bytes key) {
         return Await.result(async.get(key));
     }
@@ -63,7 +64,7 @@ public final class Kv extends RawKv {
                                         | Spliterator.DISTINCT
                                         | Spliterator.NONNULL
                                         | Spliterator.IMMUTABLE),
-                        false)
+                        /* parallel= */ false)
                 .onClose(pages::close);
     }
 

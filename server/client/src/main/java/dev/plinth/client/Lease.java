@@ -27,7 +27,7 @@ public final class Lease {
         return ttl;
     }
 
-    /** Starts renewing the lease, the first time immediately. */
+    /** Starts renewing the lease. The first renewal is sent at once. */
     public KeepAlive keepAlive() {
         return leases.keepAlive(id, ttl);
     }

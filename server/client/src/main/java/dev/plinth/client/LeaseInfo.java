@@ -9,8 +9,8 @@ import java.util.List;
  * @param id id of the lease
  * @param left time until the lease expires
  * @param granted the granted time to live
- * @param keys the attached keys in no particular order, if requested; a namespace view omits keys
- *     outside the namespace
+ * @param keys the attached keys in no particular order, if requested; a client from {@link
+ *     PlinthClient#namespace(Bytes)} omits the keys outside its prefix
  */
 public record LeaseInfo(
         Header header, long id, Duration left, Duration granted, List<Bytes> keys) {}

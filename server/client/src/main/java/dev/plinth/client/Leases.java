@@ -5,8 +5,8 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Grants, renews and revokes leases. Methods block until the response arrives and throw an {@link
- * EtcdException}. {@link #async} offers most of them without blocking.
+ * Grants, renews and revokes leases. Methods block until the response arrives. If a request fails,
+ * they throw an {@link EtcdException}. {@link #async} offers most methods without blocking.
  */
 public final class Leases {
     private final AsyncLeases async;
@@ -80,7 +80,7 @@ public final class Leases {
         return keepAlive(lease, async.calls().defaultDeadline());
     }
 
-    KeepAlive keepAlive(long lease, Duration firstResponse) {
-        return new KeepAlive(renewals, lease).start(firstResponse);
+    KeepAlive keepAlive(long lease, Duration firstResponseTimeout) {
+        return new KeepAlive(renewals, lease).start(firstResponseTimeout);
     }
 }

@@ -4,9 +4,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Delivers the current keys of a range, then every change exactly once and in order. A thread reads
- * it by blocking. If history is compacted before it was read, the cursor lists all keys again. One
- * thread at a time may read; any thread may call {@link #close}.
+ * Delivers the current keys of a range, then every change exactly once and in order. {@link #next}
+ * blocks until there is something to deliver. If a revision that the cursor still needs is
+ * compacted, it lists all keys again. One thread at a time may read; any thread may call {@link
+ * #close}.
  */
 public final class ListCursor implements AutoCloseable {
     private final Kv kv;
@@ -49,7 +50,7 @@ public final class ListCursor implements AutoCloseable {
                     }
                 }
             } catch (EtcdException.Compacted _) {
-                startAnew();
+                resetToListing();
             }
         }
     }
@@ -60,12 +61,13 @@ public final class ListCursor implements AutoCloseable {
             open = new Paging(kv.async(), Range.of(keys));
             list = open;
         }
-        // Also if an earlier attempt to read the first page has failed.
+        // The revision is 0 until a page has arrived, so a retry of the first page counts as first
+        // too.
         boolean isFirst = open.revision() == 0;
         List<KeyValue> items = open.nextPage();
         if (open.isLast()) {
             list = null;
-            follow(open.revision() + 1);
+            watchFrom(open.revision() + 1);
         }
         return new ListSignal.Items(open.revision(), items, isFirst, open.isLast());
     }
@@ -78,16 +80,16 @@ public final class ListCursor implements AutoCloseable {
         return watch;
     }
 
-    private synchronized void follow(long from) {
+    private synchronized void watchFrom(long revision) {
         if (!isClosed) {
-            watch = watches.open(WatchSpec.of(keys).from(from));
+            watch = watches.open(WatchSpec.of(keys).from(revision));
         }
     }
 
-    private void startAnew() {
-        Paging half = list;
-        if (half != null) {
-            half.close();
+    private void resetToListing() {
+        Paging unfinished = list;
+        if (unfinished != null) {
+            unfinished.close();
             list = null;
         }
         synchronized (this) {
@@ -102,9 +104,9 @@ public final class ListCursor implements AutoCloseable {
     @Override
     public synchronized void close() {
         isClosed = true;
-        Paging half = list;
-        if (half != null) {
-            half.close();
+        Paging unfinished = list;
+        if (unfinished != null) {
+            unfinished.close();
         }
         if (watch != null) {
             watch.close();

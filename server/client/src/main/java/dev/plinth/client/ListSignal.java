@@ -2,7 +2,10 @@ package dev.plinth.client;
 
 import java.util.List;
 
-/** A signal from {@link Watches#listAndWatch}. */
+/**
+ * What the cursor of {@link Watches#listAndWatch} delivers: pages of the list, and then changes and
+ * progress.
+ */
 public sealed interface ListSignal {
     /**
      * One page of the list: the items at a revision.

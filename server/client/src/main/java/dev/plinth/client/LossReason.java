@@ -7,7 +7,10 @@ import io.grpc.Status;
 public enum LossReason {
     /** The lease has expired or was revoked, and its keys are deleted. */
     EXPIRED,
-    /** No server responded within the time to live, so the keys may be deleted. */
+    /**
+     * No server responded within the time to live, so the lease may have expired and its keys may
+     * be gone.
+     */
     NOT_RENEWED_IN_TIME,
     /** The member lost its leader, and the client's options require one. */
     NO_LEADER,
@@ -16,7 +19,7 @@ public enum LossReason {
     /** The program closed the keep-alive or the client. The lease will expire. */
     CLOSED;
 
-    /** Converts the status that the engine reports for a lost lease. */
+    /** Converts the status that {@code LeaseRenewer} reports for a lost lease. */
     static LossReason of(Status status) {
         return switch (EtcdError.of(status.getDescription())) {
             case LEASE_NOT_FOUND -> EXPIRED;

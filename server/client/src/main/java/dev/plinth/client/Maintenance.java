@@ -22,9 +22,9 @@ import java.util.Iterator;
 import java.util.List;
 
 /**
- * Maintains individual members. Methods block until the response arrives and throw an {@link
- * EtcdException}. Each call goes to any one member; to reach a specific member, build a client with
- * only its endpoint.
+ * Maintains individual members. Methods block until the response arrives. If a request fails, they
+ * throw an {@link EtcdException}. Each call goes to any one member; to reach a specific member,
+ * build a client with only its endpoint.
  */
 public final class Maintenance {
     private final Calls calls;
@@ -61,8 +61,8 @@ public final class Maintenance {
     }
 
     /**
-     * A hash of a member's keys and history. Two hashes can only be compared if both revisions are
-     * the same.
+     * A hash of a member's keys and history. Two hashes can only be compared if they agree in
+     * {@code revision} and in {@code compactRevision}.
      *
      * @param revision the last revision that it includes
      * @param compactRevision the revision of the last compaction; -1 if there was none
@@ -100,7 +100,9 @@ public final class Maintenance {
                                 response -> Header.of(response.getHeader())));
     }
 
-    /** Transfers leadership to another member. Only the leader accepts this call. */
+    /**
+     * Transfers leadership to the member with the id {@code to}. Only the leader accepts this call.
+     */
     public void moveLeader(long to) {
         var _ =
                 Await.result(
@@ -175,7 +177,7 @@ public final class Maintenance {
      *     3.5 if no downgrade is in progress; later versions report success
      */
     public String cancelDowngrade() {
-        return downgrade(DowngradeRequest.DowngradeAction.CANCEL, "");
+        return downgrade(DowngradeRequest.DowngradeAction.CANCEL, /* target= */ "");
     }
 
     private String downgrade(DowngradeRequest.DowngradeAction action, String target) {
@@ -188,8 +190,8 @@ public final class Maintenance {
     }
 
     /**
-     * Writes a snapshot of the member's database with its checksum, like {@code snapshot save}. If
-     * the call fails, discard what it has written.
+     * Writes a snapshot of the member's database with its checksum, like etcdctl's {@code snapshot
+     * save}. If the call fails, discard what it has written.
      *
      * @return the number of bytes written
      * @throws IOException if writing to the target fails
@@ -197,13 +199,14 @@ public final class Maintenance {
     public long snapshot(OutputStream target) throws IOException {
         String token = Await.result(calls.streamToken());
         long bytes = 0;
-        // Ends the call if writing fails. Otherwise the member would keep the snapshot open.
+        // Closing this context cancels the call if writing fails. Otherwise the member would keep
+        // the snapshot open.
         Context.CancellableContext context = Context.current().withCancellation();
         Context before = context.attach();
         try {
             Iterator<SnapshotResponse> parts =
                     ClientCalls.blockingServerStreamingCall(
-                            calls.identified(options, token),
+                            calls.channelWithToken(options, token),
                             MaintenanceGrpc.getSnapshotMethod(),
                             io.grpc.CallOptions.DEFAULT.withWaitForReady(),
                             SnapshotRequest.getDefaultInstance());
@@ -213,6 +216,7 @@ public final class Maintenance {
                 bytes += part.getBlob().size();
             }
         } catch (StatusRuntimeException e) {
+            // understood() turns the status of a broken connection into UNAVAILABLE.
             throw EtcdException.of(RpcClient.understood(e.getStatus()));
         } finally {
             context.detach(before);

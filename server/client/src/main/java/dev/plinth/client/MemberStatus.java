@@ -6,7 +6,7 @@ import java.util.List;
 /**
  * The status of a member.
  *
- * @param header its member id identifies the member
+ * @param header its {@code memberId} says which member this is
  * @param version the etcd version that the member implements
  * @param leader id of the leader that the member follows; 0 for none
  * @param databaseBytes size of its database file

@@ -5,8 +5,8 @@ import dev.plinth.server.key.KeyBytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The key prefix of a namespace view. The client adds it to keys that it sends and strips it from
- * keys that it receives.
+ * The key prefix of a client from {@link PlinthClient#namespace(Bytes)}. The client adds it to keys
+ * that it sends and strips it from keys that it receives.
  */
 record Namespace(Bytes prefix) {
     static final Namespace NONE = new Namespace(Bytes.EMPTY);
@@ -17,6 +17,7 @@ record Namespace(Bytes prefix) {
      */
     record Interval(ByteString key, ByteString end) {}
 
+    /** Returns a namespace inside this one, whose prefix is followed by {@code inner}. */
     Namespace with(Bytes inner) {
         return new Namespace(prefix.concat(inner));
     }
@@ -24,8 +25,8 @@ record Namespace(Bytes prefix) {
     /**
      * Adds the prefix to a key.
      *
-     * @throws EtcdException.Refused for an empty key: the server would accept it because of the
-     *     prefix
+     * @throws EtcdException.Refused for an empty key. The server refuses an empty key, but would
+     *     not notice one behind the prefix
      */
     ByteString key(Bytes key) {
         if (prefix.isEmpty()) {
@@ -43,8 +44,8 @@ record Namespace(Bytes prefix) {
             case KeyRange.Single(Bytes key) -> new Interval(key(key), ByteString.EMPTY);
             case KeyRange.Prefix(Bytes start) -> interval(start, start.prefixEnd());
             case KeyRange.Between(Bytes from, Bytes to) -> interval(from, to);
-            case KeyRange.From(Bytes from) -> interval(from, null);
-            case KeyRange.All() -> interval(Bytes.EMPTY, null);
+            case KeyRange.From(Bytes from) -> interval(from, /* to= */ null);
+            case KeyRange.All() -> interval(Bytes.EMPTY, /* to= */ null);
         };
     }
 
@@ -60,7 +61,10 @@ record Namespace(Bytes prefix) {
         return new Interval(start(from), end == null ? KeyBytes.ZERO : end.content());
     }
 
-    /** Servers reject an empty key, so a zero byte, the smallest key, takes its place. */
+    /**
+     * Adds the prefix to the start of a range. An empty result becomes a zero byte, the smallest
+     * key, because servers reject an empty key.
+     */
     private ByteString start(Bytes from) {
         Bytes start = prefix.concat(from);
         return start.isEmpty() ? KeyBytes.ZERO : start.content();
@@ -70,7 +74,7 @@ record Namespace(Bytes prefix) {
         return prefix.isEmpty() ? Bytes.of(key) : Bytes.of(key.substring(prefix.size()));
     }
 
-    boolean holds(ByteString key) {
+    boolean contains(ByteString key) {
         return key.startsWith(prefix.content());
     }
 }

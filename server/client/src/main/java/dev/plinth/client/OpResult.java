@@ -5,6 +5,8 @@ package dev.plinth.client;
  * the matching type.
  */
 public sealed interface OpResult permits RangeResult, PutResult, DeleteResult, TxnResult {
-    /** For an operation inside a transaction, only the revision is set. */
+    /**
+     * The header of the response. For an operation inside a transaction, only its revision is set.
+     */
     Header header();
 }

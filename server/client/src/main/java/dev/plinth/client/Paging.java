@@ -15,30 +15,32 @@ import org.jspecify.annotations.Nullable;
  * thread may call {@link #close}.
  */
 final class Paging implements Iterator<KeyValue>, AutoCloseable {
-    private static final int FIRST_ITEMS = 100;
-    private static final int ITEMS_MAX = 10_000;
+    private static final int FIRST_PAGE_ITEMS = 100;
+    private static final int PAGE_ITEMS_MAX = 10_000;
     private static final long PAGE_BYTES = 4 << 20;
 
     /** Appended to a key, it makes the next possible key. */
-    private static final Bytes SMALLEST = Bytes.copyOf(new byte[1]);
+    private static final Bytes ZERO_BYTE = Bytes.copyOf(new byte[1]);
 
     private final AsyncKv kv;
 
-    /** Most items to read in all pages together; 0 for no limit. */
+    /** The maximum number of items in all pages together; 0 for no limit. */
     private final long limit;
 
     /** What is left to read. */
     private Range rest;
 
-    /** 0 before the first page. */
+    /** The revision at which all pages are read; 0 before the first page. */
     private long revision;
 
     private long itemsRead;
 
     /** How many items the next separate call asks for, to get about {@link #PAGE_BYTES}. */
-    private long pageItems = FIRST_ITEMS;
+    private long pageItems = FIRST_PAGE_ITEMS;
 
+    /** Whether the last page has been read. */
     private boolean isLast;
+
     private boolean mayStream;
 
     /** The stream, if there is one. {@link #close} may run at any time and must not miss it. */
@@ -63,7 +65,7 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
         this.kv = kv;
         this.limit = range.settings().getLimit();
         this.rest = range;
-        this.mayStream = kv.streams(range);
+        this.mayStream = kv.mayStream(range);
     }
 
     /** The revision of all pages; known after the first page. */
@@ -110,8 +112,9 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
         try {
             BlockingClientCall<?, RangeStreamResponse> open = parts;
             if (open == null) {
-                open = kv.parts(rest.limit(limit == 0 ? 0 : limit - itemsRead));
+                open = kv.openStream(rest.limit(limit == 0 ? 0 : limit - itemsRead));
                 parts = open;
+                // If another thread closed this meanwhile, it may have missed the new stream.
                 if (isClosed) {
                     close();
                 }
@@ -151,14 +154,14 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
             isLast = true;
         }
         advance(result.items());
-        pageItems = itemsOfPage(result.items());
+        pageItems = nextPageSize(result.items());
         return result.items();
     }
 
     /**
      * Reads up to this many items. A serializable read may reach a member that lags behind the one
-     * that sent the first page. It then rejects the revision of that page as a future one. A
-     * linearizable read waits until the member has caught up.
+     * that sent the first page, and that therefore rejects that page's revision as a future one.
+     * This method then switches to linearizable reads, which wait until the member has caught up.
      */
     private RangeResult call(long items) {
         try {
@@ -173,12 +176,13 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
         }
     }
 
-    private static long itemsOfPage(List<KeyValue> items) {
+    /** Returns how many items like these make up about {@link #PAGE_BYTES}. */
+    private static long nextPageSize(List<KeyValue> items) {
         long bytes = 0;
         for (KeyValue item : items) {
             bytes += item.key().size() + item.value().size();
         }
-        return Math.clamp(PAGE_BYTES * items.size() / Math.max(1, bytes), 1, ITEMS_MAX);
+        return Math.clamp(PAGE_BYTES * items.size() / Math.max(1, bytes), 1, PAGE_ITEMS_MAX);
     }
 
     /** Continues the range after these items. */
@@ -190,16 +194,16 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
         if (items.isEmpty()) {
             return;
         }
-        KeyRange following = after(items.getLast().key().concat(SMALLEST));
+        KeyRange following = remainderFrom(items.getLast().key().concat(ZERO_BYTE));
         if (following == null) {
             isLast = true;
         } else {
-            rest = rest.on(following);
+            rest = rest.withKeys(following);
         }
     }
 
     /** Returns the part of the range from this key on; null if nothing can be left. */
-    private @Nullable KeyRange after(Bytes first) {
+    private @Nullable KeyRange remainderFrom(Bytes first) {
         return switch (rest.keys()) {
             case KeyRange.Single _ -> null;
             case KeyRange.From _, KeyRange.All() -> KeyRange.from(first);
@@ -215,13 +219,13 @@ final class Paging implements Iterator<KeyValue>, AutoCloseable {
         return first.compareTo(end) < 0 ? KeyRange.between(first, end) : null;
     }
 
-    /** Stops reading. */
+    /** Cancels the stream, and any that is opened later. Separate calls are still possible. */
     @Override
     public void close() {
         isClosed = true;
         BlockingClientCall<?, RangeStreamResponse> open = parts;
         if (open != null) {
-            open.cancel("the reader has stopped", null);
+            open.cancel("the reader has stopped", /* cause= */ null);
         }
     }
 }

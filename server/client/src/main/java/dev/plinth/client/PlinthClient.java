@@ -19,8 +19,9 @@ import org.jspecify.annotations.Nullable;
  * A client for a cluster of Plinth or etcd. The first call opens connections to all servers. Calls
  * are spread over the healthy servers.
  *
- * <p>The views returned by {@link #with} and {@link #namespace} share the client's connections and
- * streams and cost nothing. Closing any view closes the client. Any thread may use it.
+ * <p>{@link #with}, {@link #namespace} and {@link #ordered} return <em>views</em>: clients with
+ * other settings that share this client's connections and streams, and so are cheap to create.
+ * Closing any view closes the client. Any thread may use it.
  */
 public final class PlinthClient implements AutoCloseable {
     private final SharedState shared;
@@ -121,7 +122,7 @@ public final class PlinthClient implements AutoCloseable {
      * @throws EtcdException if no member responds
      */
     public void sync() {
-        shared.follow(
+        shared.useReportedEndpoints(
                 cluster.members().stream()
                         .filter(member -> !member.isLearner())
                         .flatMap(member -> member.clientUrls().stream())
@@ -164,8 +165,8 @@ public final class PlinthClient implements AutoCloseable {
      *
      * @throws IllegalArgumentException if the list is empty or an endpoint is invalid
      */
-    public void endpoints(List<String> now) {
-        shared.endpoints().replace(Builder.parsed(now));
+    public void endpoints(List<String> newEndpoints) {
+        shared.endpoints().replace(Builder.parsed(newEndpoints));
     }
 
     /** Closes the client. Everything in progress fails with {@link EtcdException.Cancelled}. */
@@ -179,8 +180,10 @@ public final class PlinthClient implements AutoCloseable {
      * otherwise.
      */
     public static final class Builder {
-        private static final int SEND_BYTES = 2 << 20;
-        private static final long WATCH_BUFFER_BYTES = 16 << 20;
+        private static final int DEFAULT_SEND_BYTES = 2 << 20;
+        private static final long DEFAULT_WATCH_BUFFER_BYTES = 16 << 20;
+
+        // The oldest server version that rejectOldCluster accepts.
         private static final int OLDEST_MAJOR = 3;
         private static final int OLDEST_MINOR = 6;
 
@@ -192,10 +195,10 @@ public final class PlinthClient implements AutoCloseable {
         private Duration keepAliveTime = Duration.ofSeconds(10);
         private Duration keepAliveTimeout = Duration.ofSeconds(5);
         private RetryPolicy retry = RetryPolicy.DEFAULT;
-        private int sendBytesMax = SEND_BYTES;
+        private int sendBytesMax = DEFAULT_SEND_BYTES;
         private int receiveBytesMax = Integer.MAX_VALUE;
         private boolean checksHealth = true;
-        private long watchBufferBytes = WATCH_BUFFER_BYTES;
+        private long watchBufferBytes = DEFAULT_WATCH_BUFFER_BYTES;
         private @Nullable Executor executor;
         private @Nullable Duration autoSync;
         private RouteResolver routes = RouteResolver.DIRECT;
@@ -237,7 +240,7 @@ public final class PlinthClient implements AutoCloseable {
          * Logs in before the first call, and again when the token has expired. Servers without
          * authentication accept any user.
          *
-         * @param password is copied
+         * @param password the client keeps a copy, so the caller may clear the array
          */
         public Builder user(String name, char[] password) {
             user =
@@ -248,7 +251,8 @@ public final class PlinthClient implements AutoCloseable {
 
         /**
          * Uses tokens supplied by the program. The client asks for a new one when a server rejects
-         * the current one, on a thread of its own, so the program may block.
+         * the current one, and when it opens a stream. It calls {@code source} on a separate
+         * thread, so {@code source} may block.
          */
         public Builder token(Supplier<String> source) {
             token = source;
@@ -316,12 +320,12 @@ public final class PlinthClient implements AutoCloseable {
 
         /**
          * Sets the executor that processes responses and completes futures; dependent stages
-         * therefore run on it too. Default: a new virtual thread each. Work that blocks, such as
-         * watch callbacks, always runs on separate virtual threads, so a single-threaded executor
-         * is enough.
+         * therefore run on it too. Default: a new virtual thread for each task. Work that blocks,
+         * such as watch callbacks, always runs on separate virtual threads, so a single-threaded
+         * executor is enough.
          */
-        public Builder executor(Executor taking) {
-            executor = taking;
+        public Builder executor(Executor callbacks) {
+            executor = callbacks;
             return this;
         }
 
@@ -358,8 +362,8 @@ public final class PlinthClient implements AutoCloseable {
          * Creates the client. This does not wait for a server, unless {@link #rejectOldCluster} is
          * set.
          *
-         * @throws EtcdException with {@link Reason#OLD_CLUSTER} if a server is too old; another one
-         *     if a server does not report its version within the default deadline
+         * @throws EtcdException with {@link Reason#OLD_CLUSTER} if a server is too old, or with
+         *     another reason if a server does not report its version within the default deadline
          * @throws IllegalArgumentException if settings contradict each other or TLS files cannot be
          *     read
          */
@@ -391,7 +395,7 @@ public final class PlinthClient implements AutoCloseable {
                             keepAliveTime,
                             keepAliveTimeout,
                             /* probesIdle= */ false,
-                            retry.retries(),
+                            retry.toRules(),
                             sendBytesMax,
                             receiveBytesMax,
                             /* spreadsCalls= */ true,
@@ -400,6 +404,8 @@ public final class PlinthClient implements AutoCloseable {
                             tasks);
             if (rejectsOldCluster) {
                 for (Endpoint endpoint : endpoints) {
+                    // The first endpoint of a client decides about TLS. So make this one decide as
+                    // the first of the whole list does.
                     Endpoint alone = endpoint.encrypted(settings.encrypts());
                     try (PlinthClient one = open(settings.with(List.of(alone)))) {
                         requireSupported(one.maintenance().status().version());
@@ -418,7 +424,7 @@ public final class PlinthClient implements AutoCloseable {
                     SharedState.open(settings, watchBufferBytes),
                     CallOptions.DEFAULT,
                     Namespace.NONE,
-                    null);
+                    /* ordering= */ null);
         }
 
         private static void requireSupported(String version) {

@@ -24,7 +24,10 @@ public final class Put implements Op {
         return new Put(key, PutRequest.newBuilder().setIgnoreValue(true).build());
     }
 
-    /** Attaches the key to a lease: when the lease ends, the key is deleted. 0 for none. */
+    /**
+     * Attaches the key to a lease: when the lease ends, the key is deleted. The id 0 means no
+     * lease.
+     */
     public Put lease(long id) {
         return new Put(key, settings.toBuilder().setLease(id).build());
     }
@@ -39,7 +42,7 @@ public final class Put implements Op {
         return new Put(key, settings.toBuilder().setPrevKv(true).build());
     }
 
-    PutRequest on(Namespace namespace) {
+    PutRequest toRequest(Namespace namespace) {
         return settings.toBuilder().setKey(namespace.key(key)).build();
     }
 

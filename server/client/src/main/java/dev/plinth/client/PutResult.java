@@ -6,7 +6,7 @@ import java.util.Optional;
 /**
  * The result of a {@link Put}.
  *
- * @param header its revision is that of the write
+ * @param header has the revision of the write
  * @param previous the previous item, if the request asked for it and the key existed
  */
 public record PutResult(Header header, Optional<KeyValue> previous) implements OpResult {

@@ -124,16 +124,16 @@ public final class Range implements Op {
     }
 
     /** Returns the same request for other keys. */
-    Range on(KeyRange others) {
+    Range withKeys(KeyRange others) {
         return new Range(others, settings);
     }
 
-    RangeRequest on(Namespace namespace) {
+    RangeRequest toRequest(Namespace namespace) {
         Namespace.Interval interval = namespace.interval(keys);
         return settings.toBuilder().setKey(interval.key()).setRangeEnd(interval.end()).build();
     }
 
-    /** The request fields that paging needs. */
+    /** The request without its keys. */
     RangeRequest settings() {
         return settings;
     }

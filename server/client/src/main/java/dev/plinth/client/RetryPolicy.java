@@ -6,10 +6,11 @@ import java.util.Locale;
 
 /**
  * How often calls are retried, and with what pause. The policy applies to reads while servers are
- * unavailable, to calls that were certainly never sent, and to calls rejected because of an expired
- * token, by a learner, or by a member that has just started. The client first tries as many servers
- * as form a quorum, without a pause; then it pauses. It never retries a write that may have been
- * carried out, whatever the policy says.
+ * unavailable, and to calls that were certainly never sent. It also applies to calls that were
+ * rejected because their token had expired, or because the member is a learner or has just started.
+ * Attempts come in rounds: the client tries as many servers as form a quorum, and pauses only after
+ * the last of them. It never retries a write that may have been carried out, whatever the policy
+ * says.
  *
  * @param attemptsMax number of attempts including the first, at least 1
  * @param pause time between rounds
@@ -17,10 +18,12 @@ import java.util.Locale;
  */
 public record RetryPolicy(int attemptsMax, Duration pause, double jitter) {
     /** The policy of etcd's Go client. */
-    public static final RetryPolicy DEFAULT = new RetryPolicy(100, Duration.ofMillis(25), 0.1);
+    public static final RetryPolicy DEFAULT =
+            new RetryPolicy(/* attemptsMax= */ 100, Duration.ofMillis(25), /* jitter= */ 0.1);
 
     /** No retries. */
-    public static final RetryPolicy NONE = new RetryPolicy(1, Duration.ZERO, 0);
+    public static final RetryPolicy NONE =
+            new RetryPolicy(/* attemptsMax= */ 1, Duration.ZERO, /* jitter= */ 0);
 
     public RetryPolicy {
         if (attemptsMax < 1 || pause.isNegative() || !(jitter >= 0 && jitter <= 1)) {
@@ -34,7 +37,7 @@ public record RetryPolicy(int attemptsMax, Duration pause, double jitter) {
         }
     }
 
-    RetryRules retries() {
-        return new RetryRules(attemptsMax, pause.toNanos(), jitter, true);
+    RetryRules toRules() {
+        return new RetryRules(attemptsMax, pause.toNanos(), jitter, /* awaitsStart= */ true);
     }
 }

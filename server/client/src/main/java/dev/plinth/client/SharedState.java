@@ -38,12 +38,18 @@ final class SharedState implements AutoCloseable {
         this.watchBufferBytes = watchBufferBytes;
     }
 
-    /** Creates the engine. The time limit for logins is also that for calls without a deadline. */
+    /**
+     * Creates the state with a new {@link RpcClient}. The settings' {@code loginTimeout} also
+     * serves as the default deadline of calls.
+     */
     static SharedState open(EngineSettings settings, long watchBufferBytes) {
         try {
             RpcClient rpc =
                     RpcClient.open(
-                            settings, SharedState::failure, RandomGenerator.getDefault(), null);
+                            settings,
+                            SharedState::failure,
+                            RandomGenerator.getDefault(),
+                            /* loops= */ null);
             Calls calls = new Calls(rpc, settings.loginTimeout(), settings.tasks());
             return new SharedState(rpc, calls, watchBufferBytes);
         } catch (IOException | GeneralSecurityException e) {
@@ -55,7 +61,10 @@ final class SharedState implements AutoCloseable {
         return mayBeDone ? EtcdException.ofWrite(status) : EtcdException.of(status);
     }
 
-    /** Adds a description: the exception for a missing file has only the path as its message. */
+    /**
+     * Says why a TLS file cannot be used. The message of the exception is not always enough: for a
+     * missing file, it is only the path.
+     */
     private static String text(Exception refusal) {
         return switch (refusal) {
             case NoSuchFileException missing -> missing.getFile() + " does not exist";
@@ -72,7 +81,7 @@ final class SharedState implements AutoCloseable {
      * Switches to the servers that the cluster has reported, as far as this client can connect to
      * them.
      */
-    void follow(List<Endpoint> reported) {
+    void useReportedEndpoints(List<Endpoint> reported) {
         rpc.follow(reported);
     }
 
@@ -80,15 +89,18 @@ final class SharedState implements AutoCloseable {
         return calls;
     }
 
-    /** Returns the watches of all views that can share a stream with these options. */
+    /**
+     * Returns the multiplexer that all views with these options share for their watches. Deadlines
+     * may differ.
+     */
     WatchMultiplexer watches(CallOptions options) {
         WatchMultiplexer shared =
                 watches.computeIfAbsent(
-                        options.ofStreams(),
-                        same ->
+                        options.forStreams(),
+                        streamOptions ->
                                 new WatchMultiplexer(
                                         rpc,
-                                        Calls.headers(same),
+                                        Calls.headers(streamOptions),
                                         SharedState::canReopen,
                                         calls.executor()));
         if (isClosed()) {
@@ -98,8 +110,8 @@ final class SharedState implements AutoCloseable {
     }
 
     /**
-     * Whether another stream may work. {@code CANCELLED} and {@code OK} count, because a server
-     * that shuts down may end a stream with them.
+     * Whether to open a new stream of watches after one has ended with this status. {@code
+     * CANCELLED} and {@code OK} count, because a server that shuts down may end a stream with them.
      */
     private static boolean canReopen(Status status) {
         return switch (status.getCode()) {
@@ -108,20 +120,23 @@ final class SharedState implements AutoCloseable {
         };
     }
 
-    /** Most bytes that a watch buffers for its reader. */
+    /** The maximum number of bytes that a watch buffers for its reader. */
     long watchBufferBytes() {
         return watchBufferBytes;
     }
 
-    /** Returns the lease renewals of all views that can share a stream with these options. */
+    /**
+     * Returns the renewer that all views with these options share for their leases. Deadlines may
+     * differ.
+     */
     LeaseRenewer renewals(CallOptions options) {
         LeaseRenewer shared =
                 renewals.computeIfAbsent(
-                        options.ofStreams(),
-                        same ->
+                        options.forStreams(),
+                        streamOptions ->
                                 new LeaseRenewer(
                                         rpc,
-                                        Calls.headers(same),
+                                        Calls.headers(streamOptions),
                                         status ->
                                                 EtcdException.of(status)
                                                         instanceof EtcdException.PermissionDenied,

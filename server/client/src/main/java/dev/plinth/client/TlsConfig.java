@@ -5,8 +5,9 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * TLS settings. The files are read when the client is built. New connections use the files as they
- * are then, or their last usable content. Certificates are checked by the rules of etcdctl.
+ * TLS settings. The files are read when the client is built. If they change later, new connections
+ * use the new content, or the previous content if the new one is unusable. Certificates are checked
+ * as etcdctl checks them.
  *
  * @param authorities PEM file with the trusted certificate authorities; null for those of the
  *     system
@@ -24,7 +25,13 @@ public record TlsConfig(
         @Nullable String serverName,
         boolean skipsVerification) {
     /** Encrypts, and trusts the system's certificate authorities. */
-    public static final TlsConfig SYSTEM = new TlsConfig(null, null, null, null, false);
+    public static final TlsConfig SYSTEM =
+            new TlsConfig(
+                    /* authorities= */ null,
+                    /* certificate= */ null,
+                    /* key= */ null,
+                    /* serverName= */ null,
+                    /* skipsVerification= */ false);
 
     /** Checks that certificate and key are given together. */
     public TlsConfig {
@@ -35,7 +42,12 @@ public record TlsConfig(
 
     /** Encrypts, and trusts the certificate authorities in a file. */
     public static TlsConfig trusting(Path authorities) {
-        return new TlsConfig(authorities, null, null, null, false);
+        return new TlsConfig(
+                authorities,
+                /* certificate= */ null,
+                /* key= */ null,
+                /* serverName= */ null,
+                /* skipsVerification= */ false);
     }
 
     /** Adds a client certificate. */

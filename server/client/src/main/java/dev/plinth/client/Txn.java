@@ -7,9 +7,9 @@ import java.util.List;
 /**
  * A transaction: the conditions decide which of two lists of operations runs atomically. Immutable.
  *
- * @param conditions if all hold, the first list runs; without conditions, it always runs
- * @param successes runs if all conditions hold
- * @param failures runs if a condition does not hold
+ * @param conditions if all hold, or there are none, {@code successes} runs
+ * @param successes the operations to run if all conditions hold
+ * @param failures the operations to run if a condition does not hold
  */
 public record Txn(List<Cmp> conditions, List<Op> successes, List<Op> failures) implements Op {
     public Txn {
@@ -18,7 +18,7 @@ public record Txn(List<Cmp> conditions, List<Op> successes, List<Op> failures) i
         failures = List.copyOf(failures);
     }
 
-    /** Starts with the conditions. */
+    /** Creates a transaction with these conditions and no operations yet. */
     public static Txn when(Cmp... conditions) {
         return new Txn(List.of(conditions), List.of(), List.of());
     }
@@ -53,21 +53,21 @@ public record Txn(List<Cmp> conditions, List<Op> successes, List<Op> failures) i
                         });
     }
 
-    TxnRequest on(Namespace namespace) {
+    TxnRequest toRequest(Namespace namespace) {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
-        conditions.forEach(condition -> txn.addCompare(condition.on(namespace)));
-        successes.forEach(op -> txn.addSuccess(part(op, namespace)));
-        failures.forEach(op -> txn.addFailure(part(op, namespace)));
+        conditions.forEach(condition -> txn.addCompare(condition.toCompare(namespace)));
+        successes.forEach(op -> txn.addSuccess(toRequestOp(op, namespace)));
+        failures.forEach(op -> txn.addFailure(toRequestOp(op, namespace)));
         return txn.build();
     }
 
-    private static RequestOp part(Op op, Namespace namespace) {
+    private static RequestOp toRequestOp(Op op, Namespace namespace) {
         RequestOp.Builder part = RequestOp.newBuilder();
         return switch (op) {
-            case Range range -> part.setRequestRange(range.on(namespace)).build();
-            case Put put -> part.setRequestPut(put.on(namespace)).build();
-            case Delete delete -> part.setRequestDeleteRange(delete.on(namespace)).build();
-            case Txn txn -> part.setRequestTxn(txn.on(namespace)).build();
+            case Range range -> part.setRequestRange(range.toRequest(namespace)).build();
+            case Put put -> part.setRequestPut(put.toRequest(namespace)).build();
+            case Delete delete -> part.setRequestDeleteRange(delete.toRequest(namespace)).build();
+            case Txn txn -> part.setRequestTxn(txn.toRequest(namespace)).build();
         };
     }
 }

@@ -16,10 +16,12 @@ public record TxnResult(Header header, boolean succeeded, List<OpResult> results
         return new TxnResult(
                 Header.of(response.getHeader()),
                 response.getSucceeded(),
-                response.getResponsesList().stream().map(part -> part(part, namespace)).toList());
+                response.getResponsesList().stream()
+                        .map(part -> toResult(part, namespace))
+                        .toList());
     }
 
-    private static OpResult part(ResponseOp part, Namespace namespace) {
+    private static OpResult toResult(ResponseOp part, Namespace namespace) {
         return switch (part.getResponseCase()) {
             case RESPONSE_RANGE -> RangeResult.of(part.getResponseRange(), namespace);
             case RESPONSE_PUT -> PutResult.of(part.getResponsePut(), namespace);

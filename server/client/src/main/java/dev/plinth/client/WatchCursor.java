@@ -7,9 +7,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A watch that a thread reads by blocking. It survives the loss of servers and delivers every
- * change exactly once and in order. One thread at a time may read; any thread may call {@link
- * #close}.
+ * A watch that you read with {@link #next()}, which blocks. It survives the loss of servers and
+ * delivers every change exactly once and in order. One thread at a time may read; any thread may
+ * call {@link #close}.
  *
  * <p>Unread changes are buffered up to a limit in bytes. At the limit, the server stops sending to
  * this watch until the reader has caught up. Other watches are not affected.
@@ -35,7 +35,7 @@ public final class WatchCursor implements AutoCloseable {
      * @throws EtcdException if the server rejects the watch
      */
     public WatchSignal next() {
-        WatchSignal signal = take(-1);
+        WatchSignal signal = take(/* nanosMax= */ -1);
         if (signal == null) {
             throw new IllegalStateException("an endless wait ended");
         }
@@ -45,22 +45,26 @@ public final class WatchCursor implements AutoCloseable {
     /**
      * Waits a limited time for the next signal.
      *
-     * @param most the time limit; a negative one counts as zero
+     * @param timeout the time limit; a negative one counts as zero
      * @return empty if no signal arrived in time
      * @throws EtcdException like {@link #next()}
      */
-    public Optional<WatchSignal> next(Duration most) {
-        return Optional.ofNullable(take(Math.max(0, most.toNanos())));
+    public Optional<WatchSignal> next(Duration timeout) {
+        return Optional.ofNullable(take(Math.max(0, timeout.toNanos())));
     }
 
-    /** Takes a signal. A negative time limit stands for none. */
+    /**
+     * Returns the next signal, or null if none arrives in time. A negative {@code nanosMax} means
+     * no time limit.
+     */
     private @Nullable WatchSignal take(long nanosMax) {
         try {
             WatchSignal signal = queue.take(nanosMax);
-            // The multiplexer parks a watch whose queue is full. Taking a signal may have made
+            // The multiplexer pauses (parks) a watch whose queue is full. Taking a signal may have
+            // made
             // room.
             if (watch.isParked()) {
-                multiplexer.caughtUp(watch);
+                multiplexer.resumeIfRoom(watch);
             }
             return signal;
         } catch (InterruptedException e) {

@@ -1,6 +1,6 @@
 package dev.plinth.client;
 
-/** A watch with callbacks. Any thread may use it. */
+/** Lets you end a watch that {@link Watches#listen} has opened. Any thread may use it. */
 public final class WatchHandle implements AutoCloseable {
     private final WatchCursor cursor;
 
@@ -9,8 +9,8 @@ public final class WatchHandle implements AutoCloseable {
     }
 
     /**
-     * Ends the watch. Signals that are already buffered are still delivered, followed by the final
-     * callback.
+     * Ends the watch. Signals that are already buffered are still delivered, and then {@code onEnd}
+     * is called.
      */
     @Override
     public void close() {

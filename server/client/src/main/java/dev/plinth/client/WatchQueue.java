@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
  * queue's lock must not call the multiplexer.
  */
 final class WatchQueue implements WatchListener {
-    /** About what the objects of an event take in memory, besides its keys and values. */
+    /** The approximate memory for an event's objects, besides its keys and values. */
     private static final long EVENT_BYTES = 400;
 
-    /** About what the objects of a batch take, besides its events. */
+    /** The approximate memory for a batch's objects, besides its events. */
     private static final long BATCH_BYTES = 200;
 
     /** A signal and its size in bytes. */
@@ -35,10 +35,13 @@ final class WatchQueue implements WatchListener {
     private final Deque<Waiting> queue = new ArrayDeque<>();
     private long queuedBytes;
 
-    /** The size of the signal that was rejected last. It comes again when there is room. */
+    /**
+     * The size of the last signal, if there was no room for it; otherwise 0. The watch delivers
+     * rejected changes again when there is room.
+     */
     private long rejectedBytes;
 
-    private @Nullable EtcdException end;
+    private @Nullable EtcdException endReason;
 
     WatchQueue(Namespace namespace, long bytesMax) {
         this.namespace = namespace;
@@ -47,7 +50,7 @@ final class WatchQueue implements WatchListener {
 
     @Override
     public void created(WatchResponse response) {
-        enqueue(new WatchSignal.Created(Header.of(response.getHeader())), 0);
+        enqueue(new WatchSignal.Created(Header.of(response.getHeader())), /* bytes= */ 0);
     }
 
     @Override
@@ -66,7 +69,7 @@ final class WatchQueue implements WatchListener {
 
     @Override
     public void progressed(WatchResponse response) {
-        enqueue(new WatchSignal.Progress(Header.of(response.getHeader())), 0);
+        enqueue(new WatchSignal.Progress(Header.of(response.getHeader())), /* bytes= */ 0);
     }
 
     @Override
@@ -74,7 +77,7 @@ final class WatchQueue implements WatchListener {
         if (response.getCompactRevision() != 0) {
             end(EtcdException.compacted(response.getCompactRevision()));
         } else if (response.getCancelReason().isEmpty() && !response.getCreated()) {
-            // etcd's Go client reports a watch that ends without a reason in the same way.
+            // The server gave no reason. etcd's Go client reports that as a future revision too.
             end(EtcdException.of(Reason.FUTURE_REVISION));
         } else {
             end(EtcdException.ofCancelReason(response.getCancelReason()));
@@ -94,8 +97,8 @@ final class WatchQueue implements WatchListener {
     void end(EtcdException why) {
         lock.lock();
         try {
-            if (end == null) {
-                end = why;
+            if (endReason == null) {
+                endReason = why;
             }
             arrival.signalAll();
         } finally {
@@ -143,7 +146,7 @@ final class WatchQueue implements WatchListener {
         lock.lockInterruptibly();
         try {
             while (queue.isEmpty()) {
-                EtcdException why = end;
+                EtcdException why = endReason;
                 if (why != null) {
                     why.fillInStackTrace();
                     throw why;
@@ -165,8 +168,8 @@ final class WatchQueue implements WatchListener {
     }
 
     /**
-     * Whether half the limit is free, so that a watch does not stop and resume all the time, and
-     * the rejected signal now fits.
+     * Whether the rejected signal now fits, and half the limit is free. The second condition keeps
+     * a watch from stopping and resuming all the time.
      */
     @Override
     public boolean hasRoom() {

@@ -66,7 +66,7 @@ public final class WatchSpec {
         return new WatchSpec(keys, settings.toBuilder().addFilters(FilterType.NOPUT).build());
     }
 
-    WatchCreateRequest on(Namespace namespace) {
+    WatchCreateRequest toRequest(Namespace namespace) {
         Namespace.Interval interval = namespace.interval(keys);
         return settings.toBuilder().setKey(interval.key()).setRangeEnd(interval.end()).build();
     }

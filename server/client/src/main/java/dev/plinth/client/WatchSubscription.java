@@ -73,6 +73,7 @@ final class WatchSubscription implements Flow.Subscription {
         if (more <= 0) {
             isMisused = true;
         } else {
+            // A negative sum is an overflow.
             demand = demand + more < 0 ? Long.MAX_VALUE : demand + more;
         }
         notifyAll();

@@ -7,8 +7,8 @@ import java.util.function.Consumer;
 
 /**
  * Watches keys for changes. All watches share one stream, survive the loss of servers, and deliver
- * every change exactly once, in order of revisions. If the view requires a leader, its watches end
- * when their server loses the leader; otherwise they wait for a new one.
+ * every change exactly once, in order of revisions. If the {@link CallOptions} require a leader,
+ * the watches end when their server loses the leader; otherwise they wait for a new one.
  */
 public final class Watches {
     private final Kv kv;
@@ -33,17 +33,18 @@ public final class Watches {
     }
 
     /**
-     * Opens a watch that you read by blocking, made for virtual threads. This call does not wait
-     * for the server.
+     * Opens a watch whose cursor blocks until a signal arrives, which suits virtual threads. This
+     * call does not wait for the server.
      */
     public WatchCursor open(WatchSpec spec) {
         WatchQueue queue = new WatchQueue(namespace, bufferBytes);
-        return new WatchCursor(multiplexer, queue, multiplexer.watch(spec.on(namespace), queue));
+        return new WatchCursor(
+                multiplexer, queue, multiplexer.watch(spec.toRequest(namespace), queue));
     }
 
     /**
-     * Lists the current keys of a range, then delivers every later change. You read it by blocking.
-     * Memory use does not depend on the number of keys.
+     * Lists the current keys of a range, then delivers every later change. The cursor blocks until
+     * a signal arrives. Memory use does not depend on the number of keys.
      */
     public ListCursor listAndWatch(KeyRange keys) {
         return new ListCursor(kv, this, keys);
@@ -90,8 +91,8 @@ public final class Watches {
     }
 
     /**
-     * Asks the server to report the progress of all watches on this view's stream. The server may
-     * not respond while it still has changes to send.
+     * Asks the server to report the progress of all watches that share a stream with those opened
+     * here. The server may not respond while it still has changes to send.
      */
     public void requestProgress() {
         multiplexer.requestProgress();

@@ -8,8 +8,8 @@
  * the subclass tells them apart.
  *
  * <p>All types may be used by any thread unless stated otherwise. Callbacks run on virtual threads
- * of the client, so they may block. So do dependent stages of futures, unless you set another
- * {@link dev.plinth.client.PlinthClient.Builder#executor}.
+ * of the client, so they may block. Dependent stages of futures run on such threads too, unless you
+ * set another {@link dev.plinth.client.PlinthClient.Builder#executor}.
  */
 @NullMarked
 package dev.plinth.client;

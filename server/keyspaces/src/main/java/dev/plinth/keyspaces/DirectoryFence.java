@@ -28,7 +28,7 @@ final class DirectoryFence implements AutoCloseable {
     private final BooleanSupplier isWanted;
     private final Executor background;
     private final Log log;
-    private final AtomicBoolean isDue = new AtomicBoolean();
+    private final AtomicBoolean isUpdateQueued = new AtomicBoolean();
 
     /** Whether the mark file exists; null while that is unknown. */
     private volatile @Nullable Boolean isSet;
@@ -62,7 +62,7 @@ final class DirectoryFence implements AutoCloseable {
      * of the catalog. It does not block.
      */
     void followSoon() {
-        if (!isInLine() && !isDue.getAndSet(true)) {
+        if (!isFileAsWanted() && !isUpdateQueued.getAndSet(true)) {
             try {
                 background.execute(this::follow);
             } catch (RejectedExecutionException _) {
@@ -71,7 +71,7 @@ final class DirectoryFence implements AutoCloseable {
         }
     }
 
-    private boolean isInLine() {
+    private boolean isFileAsWanted() {
         return Boolean.valueOf(isWanted.getAsBoolean()).equals(isSet);
     }
 
@@ -80,14 +80,15 @@ final class DirectoryFence implements AutoCloseable {
      * stop the member, whose peers still keep older programs out.
      */
     synchronized void follow() {
-        isDue.set(false);
+        isUpdateQueued.set(false);
         try {
-            while (!isClosed && !isInLine()) {
+            while (!isClosed && !isFileAsWanted()) {
                 boolean wanted = isWanted.getAsBoolean();
                 isSet = null;
                 if (!wanted) {
                     mark.clear();
                 } else if (hasWarned || !mark.isSet()) {
+                    // After a failure, the file is written again, because it may not be durable.
                     mark.set(TEXT);
                 }
                 isSet = wanted;

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
  * for a report on its catalog and on its replica of one keyspace.
  */
 record HttpCatalogPeers(PeerHttp http) implements CatalogPeers {
-    private static final String KEYSPACE = "X-Plinth-Keyspace";
+    private static final String KEYSPACE_HEADER = "X-Plinth-Keyspace";
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
     private static final int RESPONSE_BYTES_MAX = 4 << 20;
 
@@ -25,19 +25,20 @@ record HttpCatalogPeers(PeerHttp http) implements CatalogPeers {
         return http.get(
                         PeerUrl.of(peerUrl),
                         PeerRoute.CATALOG.route().paths().getFirst(),
-                        headers -> headers.set(KEYSPACE, MemberIds.text(clusterId)),
+                        headers -> headers.set(KEYSPACE_HEADER, MemberIds.text(clusterId)),
                         TIMEOUT_NANOS,
                         RESPONSE_BYTES_MAX)
                 .thenApply(response -> new Response(response.status(), response.text()));
     }
 
+    /** Answers another member's {@link #ask} with this member's report. */
     static RequestBody serve(ControllerState view, PeerExchange exchange) {
         return RequestBody.ignored(() -> {
-            String id = exchange.headers().get(KEYSPACE, "0");
+            String id = exchange.headers().get(KEYSPACE_HEADER, "0");
             if (!exchange.method().equals("GET")) {
                 exchange.refuseMethod("GET");
             } else if (!id.matches("[0-9a-f]{1,16}")) {
-                exchange.refuse(400, KEYSPACE + " must be a cluster ID");
+                exchange.refuse(400, KEYSPACE_HEADER + " must be a cluster ID");
             } else {
                 exchange.respond(200, PeerExchange.JSON, view.report(MemberIds.parse(id)).toJson());
             }

@@ -27,7 +27,10 @@ final class KeyspacesExtension implements MemberExtension {
         keyspaces = MemberKeyspaces.attach(member, clients, Objects.requireNonNull(catalog));
     }
 
-    /** The replicas stop after the last call of a client, while the main store still works. */
+    /**
+     * Registers the keyspaces for the member's stop. The time of this call makes the replicas stop
+     * after the last call of a client, but while the main store still works.
+     */
     @Override
     public void start(RunningMember member) {
         member.opened().parts().onClose("keyspaces", Objects.requireNonNull(keyspaces));
@@ -35,7 +38,7 @@ final class KeyspacesExtension implements MemberExtension {
 
     /**
      * Starts the keyspaces if replaying the log has added the first one to the catalog. Otherwise
-     * its clients would reach the main store.
+     * that keyspace's clients would reach the main store.
      */
     @Override
     public void announced() {

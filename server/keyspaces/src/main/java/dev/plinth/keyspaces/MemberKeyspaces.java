@@ -34,13 +34,14 @@ final class MemberKeyspaces implements AutoCloseable {
     private final ClientPorts clients;
     private final MemberCatalog catalog;
     private final KeyspacePaths paths = new KeyspacePaths();
-    private final MembershipEndpoint members;
+    private final MembershipEndpoint membership;
     private final DirectoryFence fence;
     private final AtomicBoolean isStartDue = new AtomicBoolean();
 
     /**
-     * Guarded by {@code catalog} and not by {@code this}, because an event loop must not wait for a
-     * start or a stop.
+     * The catalog and the replicas as the other parts see them; created at first use. Guarded by
+     * {@code catalog} and not by {@code this}, because an event loop must not wait for a start or a
+     * stop.
      */
     private @Nullable ControllerState view;
 
@@ -53,14 +54,14 @@ final class MemberKeyspaces implements AutoCloseable {
         this.member = member;
         this.clients = clients;
         this.catalog = catalog;
-        this.members = MembershipEndpoint.attach(member);
-        MemberContext around = member.opened().around();
+        this.membership = MembershipEndpoint.attach(member);
+        MemberContext context = member.opened().around();
         this.fence =
                 new DirectoryFence(
-                        MarkFile.ofOlderPrograms(around.disk(), around.dir()),
+                        MarkFile.ofOlderPrograms(context.disk(), context.dir()),
                         catalog::refusesOlderMembers,
                         member.services().threads().background(),
-                        around.log());
+                        context.log());
     }
 
     static MemberKeyspaces attach(RunningMember member, ClientPorts clients, MemberCatalog catalog)
@@ -69,44 +70,46 @@ final class MemberKeyspaces implements AutoCloseable {
         // This closes the keyspaces if the member's start fails early. KeyspacesExtension.start
         // registers them again, at their proper place in the order of stopping.
         member.opened().parts().onClose("keyspaces", keyspaces);
+        // Without the fence's mark file, an older release may have run here, and the other members
+        // may still run it. So do not refuse them until the cluster has decided that again.
         if (keyspaces.fence.isMissing()) {
             catalog.store().suspendRefusal();
         }
         member.transport().refuseOlderMembersWhile(catalog::refusesOlderMembers);
-        keyspaces.fence.follow();
-        keyspaces.serve();
+        keyspaces.fence.follow(); // creates or deletes the mark file
+        keyspaces.registerHandlers();
         if (catalog.needsController() || hasFiles(member.opened().around())) {
-            var _ = keyspaces.running();
+            var _ = keyspaces.running(); // starts them
         } else {
             catalog.events().wakeWith(keyspaces::startSoonIfNeeded);
         }
         return keyspaces;
     }
 
-    private void serve() {
-        MemberContext around = member.opened().around();
+    private void registerHandlers() {
+        MemberContext context = member.opened().around();
         member.serve(PeerRoute.KEYSPACES, paths);
         member.serve(PeerRoute.CATALOG, exchange -> HttpCatalogPeers.serve(view(), exchange));
         KeyspaceAdmin admin =
                 new KeyspaceAdmin(
-                        around.config(),
-                        new IncrementalDeletionDisk(around.disk(), this::deleter),
+                        context.config(),
+                        new IncrementalDeletionDisk(context.disk(), this::deleter),
                         member.services(),
-                        this::forAdmin);
+                        this::adminParts);
         admin.attach(member::serve);
         member.serveStream(KeyspaceCalls.SNAPSHOT, admin.snapshots());
         member.opened().parts().onClose("transfers of keyspaces", admin);
     }
 
-    private KeyspaceAdmin.Parts forAdmin() {
+    private KeyspaceAdmin.Parts adminParts() {
         return new KeyspaceAdmin.Parts(
                 new StartingControl(this),
                 view(),
                 this::replicas,
                 new MemberListeners(member, clients, view(), this::frontend),
-                count -> {
+                keyspaceCount -> {
                     RunningKeyspaces started = running;
-                    return started == null ? null : started.engines().obstacle(count);
+                    return started == null ? null : started.engines().obstacle(keyspaceCount);
                 });
     }
 
@@ -114,11 +117,11 @@ final class MemberKeyspaces implements AutoCloseable {
      * Whether the data directory has files of keyspaces. The controller must then run even with an
      * empty catalog, to report these files or to clean up after a failed creation.
      */
-    private static boolean hasFiles(MemberContext around) throws StartException {
-        Path folder = around.dir().root().resolve("keyspaces");
+    private static boolean hasFiles(MemberContext context) throws StartException {
+        Path folder = context.dir().root().resolve("keyspaces");
         try {
-            return around.disk().exists(folder)
-                    && around.disk().list(folder).stream().anyMatch(name -> !name.startsWith("."));
+            return context.disk().exists(folder)
+                    && context.disk().list(folder).stream().anyMatch(name -> !name.startsWith("."));
         } catch (IOException e) {
             throw new StartException("cannot list " + folder + ": " + e.getMessage(), e);
         }
@@ -192,7 +195,8 @@ final class MemberKeyspaces implements AutoCloseable {
                 var _ = running();
             }
         } catch (StartException | RuntimeException | Error e) {
-            // Without the front end, the clients of keyspaces would reach the main store.
+            // Without the routing of connections, the clients of keyspaces would reach the main
+            // store.
             member.opened().around().log().error("cannot start the keyspaces", e);
             member.fail(e);
         }
@@ -207,7 +211,7 @@ final class MemberKeyspaces implements AutoCloseable {
         if (started == null) {
             started =
                     RunningKeyspaces.start(
-                            member, clients, catalog.events(), view(), paths, members);
+                            member, clients, catalog.events(), view(), paths, membership);
             running = started;
         }
         return started;

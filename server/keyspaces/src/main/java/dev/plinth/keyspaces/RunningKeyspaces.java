@@ -40,8 +40,8 @@ record RunningKeyspaces(
         ClientFrontend frontend,
         RunningParts parts) {
     /**
-     * Several tasks per core, because opening or closing a replica mostly waits for syncs, which
-     * the disk can combine.
+     * How many tasks on the replicas' files may run at once for each core. It is more than one,
+     * because opening or closing a replica mostly waits for syncs, which the disk can combine.
      */
     private static final int FILE_TASKS_PER_CORE = 4;
 
@@ -54,10 +54,10 @@ record RunningKeyspaces(
             ControllerEvents events,
             ControllerState view,
             KeyspacePaths paths,
-            MembershipEndpoint members)
+            MembershipEndpoint membership)
             throws StartException {
-        MemberContext around = member.opened().around();
-        RunningParts parts = new RunningParts(around.log());
+        MemberContext context = member.opened().around();
+        RunningParts parts = new RunningParts(context.log());
         try {
             SharedNetwork network = SharedNetwork.start(member, paths);
             parts.onClose("links of keyspaces", network);
@@ -73,30 +73,31 @@ record RunningKeyspaces(
                             new ReplicaController.Host(
                                     replicas,
                                     PendingCreations.in(
-                                            MarkFile.ofNewKeyspaces(around.disk(), around.dir())),
+                                            MarkFile.ofNewKeyspaces(context.disk(), context.dir())),
                                     new HttpCatalogPeers(member.http()),
-                                    workers(parts),
+                                    newFileWorkers(parts),
                                     FILE_TASKS_PER_CORE
                                             * Runtime.getRuntime().availableProcessors(),
-                                    around.config().steward().repairsItself(),
-                                    around.clock(),
+                                    context.config().steward().repairsItself(),
+                                    context.clock(),
                                     new SecureRandom(),
-                                    around.log()));
+                                    context.log()));
             ClientFrontend frontend = ClientFrontend.open(member, clients, view);
             parts.onClose("ports of keyspaces", frontend);
             view.routeWith(frontend::settled);
             engines.reclaimWith(
                     new MemberReclaimer(view, frontend, member.services().threads().timer()));
+            // Completes if a controller's thread has failed, so that the stop does not wait for it.
             CompletableFuture<Void> failed = new CompletableFuture<>();
-            events.wakeWith(run(controller, member, parts, failed));
+            events.wakeWith(startAgent(controller, member, parts, failed));
 
             parts.onClose(
                     "replicas",
                     () ->
                             CompletableFuture.anyOf(controller.stop().toCompletableFuture(), failed)
                                     .join());
-            members.start(view, agent -> run(agent, member, parts, failed));
-            parts.onClose("leadership of keyspaces", members::handOver);
+            membership.start(view, agent -> startAgent(agent, member, parts, failed));
+            parts.onClose("leadership of keyspaces", membership::handOver);
             return new RunningKeyspaces(controller.control(), replicas, engines, frontend, parts);
         } catch (StartException | RuntimeException | Error e) {
             parts.close();
@@ -108,7 +109,7 @@ record RunningKeyspaces(
      * Creates the pool for blocking work on the replicas' files. Its threads end when they have
      * been idle for a minute.
      */
-    private static ExecutorService workers(RunningParts parts) {
+    private static ExecutorService newFileWorkers(RunningParts parts) {
         ThreadFactory named = Thread.ofPlatform().daemon().name("keyspace-files-", 0).factory();
         ExecutorService workers =
                 Executors.newCachedThreadPool(
@@ -123,16 +124,18 @@ record RunningKeyspaces(
     }
 
     /**
-     * Runs an agent on a new thread, and returns the action that wakes it. The thread stops with
-     * {@code parts}. If it were registered with the member, it would stop before everything else,
-     * because it was started last.
+     * Runs an agent on a new thread, and returns the action that wakes it. If the agent throws,
+     * this completes {@code failed} and makes the member fail.
+     *
+     * <p>The thread stops with {@code parts}. If it were registered with the member, it would stop
+     * before everything else, because it was started last.
      */
-    private static Runnable run(
+    private static Runnable startAgent(
             Agent agent, RunningMember member, RunningParts parts, CompletableFuture<Void> failed) {
         AgentThread thread =
                 new AgentThread(
                         agent,
-                        0,
+                        /* spins= */ 0,
                         (name, cause) -> {
                             member.opened()
                                     .around()

@@ -13,9 +13,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link KeyspaceControl} that first starts the member's keyspaces, unless they run, and then
- * passes the change to their controller. The controller does not exist before the first keyspace is
- * created.
+ * A {@link KeyspaceControl} that first starts the member's keyspaces, if they are not running yet,
+ * and then passes the change to their controller. The controller does not exist before the first
+ * keyspace is created.
  */
 record StartingControl(MemberKeyspaces keyspaces) implements KeyspaceControl {
     private <T> CompletionStage<T> call(Function<KeyspaceControl, CompletionStage<T>> change) {

@@ -24,14 +24,17 @@ import java.util.Objects;
  * @param requiresLeader whether a stream ends when the member loses its leader
  */
 record ClientIdentity(String token, boolean requiresLeader) {
-    private static final ClientIdentity NOBODY = new ClientIdentity("", false);
+    private static final ClientIdentity NOBODY =
+            new ClientIdentity(/* token= */ "", /* requiresLeader= */ false);
     private static final Context.Key<ClientIdentity> KEY = Context.keyWithDefault("caller", NOBODY);
     private static final Metadata.Key<String> TOKEN =
             Metadata.Key.of("token", Metadata.ASCII_STRING_MARSHALLER);
     private static final Metadata.Key<String> HAS_LEADER =
             Metadata.Key.of("hasleader", Metadata.ASCII_STRING_MARSHALLER);
 
-    /** The headers that {@link Incoming} reads. */
+    /**
+     * Converts the headers that {@link Incoming} reads to gRPC's metadata, and drops all others.
+     */
     static Metadata metadata(Headers headers) {
         Metadata metadata = new Metadata();
         for (Metadata.Key<String> key : List.of(TOKEN, HAS_LEADER)) {
@@ -43,14 +46,15 @@ record ClientIdentity(String token, boolean requiresLeader) {
         return metadata;
     }
 
-    /** The caller of the call that is being handled. */
+    /** Returns the identity of the client whose call this thread is handling. */
     static ClientIdentity current() {
         return KEY.get();
     }
 
     /**
-     * Starts a call to the cluster in the name of this caller. Several clients may share it, so it
-     * does not end with the call that is being handled.
+     * Creates a call to the cluster in the name of this caller. Several clients may share the new
+     * call, so it gets a context of its own, and is not cancelled with the client's call that is
+     * being handled.
      */
     <Q, A> ClientCall<Q, A> newCall(
             Channel cluster, MethodDescriptor<Q, A> method, CallOptions options) {

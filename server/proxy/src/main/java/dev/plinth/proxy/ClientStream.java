@@ -25,18 +25,24 @@ final class ClientStream {
     private final Map<Long, ClientWatch> watches = new HashMap<>();
 
     /** Streams from the cluster that are not read until this client accepts more. */
-    private final List<WatchUpstream> held = new ArrayList<>();
+    private final List<WatchUpstream> pausedUpstreams = new ArrayList<>();
 
-    /** While the client waits for the response to a progress request: the watches still missing. */
+    /**
+     * The watches that have not reported their progress since the client's progress request. The
+     * response waits for them.
+     */
     private final Set<ClientWatch> unconfirmed = new HashSet<>();
 
-    /** The lowest revision that the other watches have reported so far. */
-    private @Nullable ResponseHeader confirmed;
+    /**
+     * Of the headers that watches have reported since that request, the one with the lowest
+     * revision.
+     */
+    private @Nullable ResponseHeader lowestProgress;
 
     private long nextId;
 
     /** Number of watches that the client has requested and the cluster has not created yet. */
-    private int pending;
+    private int pendingCreations;
 
     /** Whether the next request has been asked for and has not been handled. */
     private boolean isReading = true;
@@ -57,8 +63,8 @@ final class ClientStream {
     }
 
     /**
-     * Returns the id for a new watch: the wanted one, or a free one if that is 0. Returns -1 if the
-     * wanted one is in use.
+     * Returns the id for a new watch: {@code wanted}, or a free id if {@code wanted} is 0. Returns
+     * -1 if {@code wanted} is in use.
      */
     long idFor(long wanted) {
         if (wanted != 0) {
@@ -83,11 +89,11 @@ final class ClientStream {
     }
 
     void creationRequested() {
-        pending++;
+        pendingCreations++;
     }
 
     void creationEnded() {
-        pending--;
+        pendingCreations--;
         readNextRequest();
     }
 
@@ -97,35 +103,44 @@ final class ClientStream {
         readNextRequest();
     }
 
-    /** Reads the next request, unless the client has too many unread or missing responses. */
+    /**
+     * Reads the client's next request, unless too many responses wait for the client, or too many
+     * of its watches wait for their creation.
+     */
     void readNextRequest() {
-        if (!isReading && !isEnded && client.isReady() && pending < PENDING_MAX) {
+        if (!isReading && !isEnded && client.isReady() && pendingCreations < PENDING_MAX) {
             isReading = true;
             client.request(1);
         }
     }
 
-    /** Reads the next message for a slow client, as soon as the client accepts more. */
+    /**
+     * Reads the next message from {@code upstream}, a stream from the cluster that serves only this
+     * slow client, as soon as the client accepts more.
+     */
     void readNext(WatchUpstream upstream) {
         if (client.isReady()) {
             upstream.readNext();
         } else {
-            held.add(upstream);
+            pausedUpstreams.add(upstream);
         }
     }
 
     void onReady() {
-        List<WatchUpstream> waiting = List.copyOf(held);
-        held.clear();
+        List<WatchUpstream> waiting = List.copyOf(pausedUpstreams);
+        pausedUpstreams.clear();
         waiting.forEach(WatchUpstream::readNext);
         readNextRequest();
     }
 
     // ---------------------------------------------------------------- progress
 
-    /** The client asks up to which revision it has received all events. */
+    /**
+     * Begins to handle a progress request, with which the client asks up to which revision it has
+     * received all events.
+     */
     void requestProgress() {
-        confirmed = null;
+        lowestProgress = null;
         unconfirmed.clear();
         unconfirmed.addAll(watches.values());
     }
@@ -135,22 +150,23 @@ final class ClientStream {
     }
 
     /**
-     * A watch has received all events up to the header's revision. Once that is known for all
-     * watches, the client gets the lowest of these revisions.
+     * Notes that a watch has received all events up to the header's revision. Once that is known
+     * for all watches, the client gets the lowest of these revisions.
      */
     void progressed(ClientWatch watch, ResponseHeader header) {
         if (!unconfirmed.remove(watch)) {
             return;
         }
-        if (confirmed == null || header.getRevision() < confirmed.getRevision()) {
-            confirmed = header;
+        if (lowestProgress == null || header.getRevision() < lowestProgress.getRevision()) {
+            lowestProgress = header;
         }
         respondToProgressRequest();
     }
 
     private void respondToProgressRequest() {
-        if (unconfirmed.isEmpty() && confirmed != null) {
-            send(WatchResponse.newBuilder().setHeader(confirmed).setWatchId(-1).build());
+        if (unconfirmed.isEmpty() && lowestProgress != null) {
+            // The watch id -1 means that the response is for all watches of the stream.
+            send(WatchResponse.newBuilder().setHeader(lowestProgress).setWatchId(-1).build());
         }
     }
 

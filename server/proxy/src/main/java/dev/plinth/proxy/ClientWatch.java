@@ -7,15 +7,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One watch of a client of the gRPC proxy. It keeps its own position, so it can move from one
- * {@link SharedWatch} to another. Call its methods only with the lock of {@link WatchProxy}.
+ * One watch of a client of the gRPC proxy. It gets its events from a {@link SharedWatch}, which the
+ * proxy has opened at the cluster. It keeps track of the next revision that it needs, so it can
+ * move from one shared watch to another. Call its methods only with the lock of {@link WatchProxy}.
  */
 final class ClientWatch {
     private final ClientStream stream;
     private final long id;
     private final WatchCreateRequest interest;
     private final boolean wantsProgress;
-    private long next;
+    private long nextRevision;
     private boolean isAnnounced;
     private boolean isAbandoned;
     private @Nullable SharedWatch source;
@@ -25,7 +26,7 @@ final class ClientWatch {
         this.id = id;
         this.interest = SharedWatch.interestOf(request);
         this.wantsProgress = request.getProgressNotify();
-        this.next = request.getStartRevision();
+        this.nextRevision = request.getStartRevision();
     }
 
     ClientStream stream() {
@@ -36,13 +37,17 @@ final class ClientWatch {
         return id;
     }
 
+    /**
+     * Returns the part of the request that must be equal for two watches to share a watch of the
+     * cluster.
+     */
     WatchCreateRequest interest() {
         return interest;
     }
 
     /** The next revision to deliver; 0 until the cluster has determined it. */
     long next() {
-        return next;
+        return nextRevision;
     }
 
     /** The watch of the cluster that provides the events; null while a new one is being created. */
@@ -54,6 +59,7 @@ final class ClientWatch {
         source = newSource;
     }
 
+    /** Whether the client has been told that its watch is created. */
     boolean isAnnounced() {
         return isAnnounced;
     }
@@ -70,8 +76,8 @@ final class ClientWatch {
     /** Tells the client that its watch is created. */
     void announce(WatchResponse response) {
         isAnnounced = true;
-        if (next == 0) {
-            next = response.getHeader().getRevision() + 1;
+        if (nextRevision == 0) {
+            nextRevision = response.getHeader().getRevision() + 1;
         }
         stream.send(response.toBuilder().setWatchId(id).build());
     }
@@ -82,24 +88,24 @@ final class ClientWatch {
      * @param nextAfter the revision after that of the last event
      */
     void deliver(WatchResponse response, long nextAfter) {
-        if (nextAfter <= next) {
+        if (nextAfter <= nextRevision) {
             return;
         }
         WatchResponse.Builder changed = response.toBuilder().setWatchId(id);
-        if (response.getEvents(0).getKv().getModRevision() < next) {
+        if (response.getEvents(0).getKv().getModRevision() < nextRevision) {
             List<Event> unseen =
                     response.getEventsList().stream()
-                            .filter(event -> event.getKv().getModRevision() >= next)
+                            .filter(event -> event.getKv().getModRevision() >= nextRevision)
                             .toList();
             changed.clearEvents().addAllEvents(unseen);
         }
-        next = nextAfter;
+        nextRevision = nextAfter;
         stream.send(changed.build());
     }
 
     /** Notes that no more events will come before this revision. */
     void advance(long newNext) {
-        next = Math.max(next, newNext);
+        nextRevision = Math.max(nextRevision, newNext);
     }
 
     /**
@@ -107,7 +113,7 @@ final class ClientWatch {
      * asked for progress notifications.
      */
     void deliverProgress(WatchResponse response) {
-        if (response.getHeader().getRevision() + 1 < next) {
+        if (response.getHeader().getRevision() + 1 < nextRevision) {
             return;
         }
         advance(response.getHeader().getRevision() + 1);

@@ -12,8 +12,9 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Keeps the proxy's servers equal to the cluster's members, for {@code
- * --endpoints-auto-sync-interval}. Learners and members that have never started serve no clients.
+ * Updates the servers that the gRPC proxy uses from the cluster's member list, for {@code
+ * --endpoints-auto-sync-interval}. It leaves out learners, and members that have never started and
+ * therefore have no name.
  */
 record EndpointSync(EtcdClient cluster, Log log) {
     private static final long LIST_SECONDS = 5;
@@ -30,7 +31,10 @@ record EndpointSync(EtcdClient cluster, Log log) {
         }
     }
 
-    /** The list is linearizable, because a removed member would report an old one for ever. */
+    /**
+     * Updates the servers once. It reads the member list linearizably, because a removed member
+     * would report an old list for ever.
+     */
     private void sync() throws CallFailure {
         MemberListResponse list =
                 cluster.call(

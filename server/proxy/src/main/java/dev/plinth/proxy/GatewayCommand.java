@@ -28,7 +28,7 @@ final class GatewayCommand {
     /** The pause that {@code --retry-delay=0} stands for, as in etcd. */
     private static final Duration RETRY_PAUSE_FOR_ZERO = Duration.ofMinutes(5);
 
-    /** The kernel reduces this to its own limit. */
+    /** How many connections may wait to be accepted. The kernel reduces this to its own limit. */
     private static final int BACKLOG = 4096;
 
     private final ProxyContext context;
@@ -97,6 +97,7 @@ final class GatewayCommand {
         }
     }
 
+    /** Binds the listener. A failure gets the wording that Go gives it. */
     private static void bind(ServerSocketChannel listener, InetSocketAddress address)
             throws IOException {
         try {
@@ -160,16 +161,16 @@ final class GatewayCommand {
         if (listen == null) {
             throw context.refused("failed to validate listen address: " + text);
         }
-        List<InetAddress> own;
+        List<InetAddress> listenAddresses;
         try {
-            own = listen.addresses();
+            listenAddresses = listen.addresses();
         } catch (UnknownHostException _) {
             throw context.refused("failed to resolve listen host: " + listen.host());
         }
         for (Remote server : servers) {
             int port = server.target().port();
             for (InetAddress address : addresses(server)) {
-                if (port == listen.port() && own.contains(address)) {
+                if (port == listen.port() && listenAddresses.contains(address)) {
                     throw context.refused(
                             String.format(
                                     Locale.ROOT,
@@ -182,7 +183,7 @@ final class GatewayCommand {
                 }
             }
         }
-        return new InetSocketAddress(own.getFirst(), listen.port());
+        return new InetSocketAddress(listenAddresses.getFirst(), listen.port());
     }
 
     private List<InetAddress> addresses(Remote server) throws ToolFailure {

@@ -80,8 +80,9 @@ record GrpcProxyCommand(ProxyContext context) {
                     "listen tcp: address " + flags.text("listen-addr") + ": not host:port");
         }
         List<String> endpoints = endpoints(flags);
+        // With 0 loops, the transport gets Netty's default number.
         try (ExecutorService background = Executors.newVirtualThreadPerTaskExecutor();
-                SocketLoops transport = SocketLoops.open(0);
+                SocketLoops transport = SocketLoops.open(/* loops= */ 0);
                 EventLoops loops = EventLoops.fastest()) {
             ProxyTls tls = ProxyTls.open(flags, listen, background, context.log());
             try (EtcdClient cluster = client(flags, endpoints, tls.cluster(), loops);
@@ -102,10 +103,12 @@ record GrpcProxyCommand(ProxyContext context) {
     }
 
     /**
-     * What the proxy consists of.
+     * The objects that {@link #serve} needs.
      *
+     * @param cluster a client of the cluster's members
      * @param self a client of this proxy, with which it checks its own health
-     * @param proxies the list of members for clients; null to pass on the real list
+     * @param proxies supplies the proxies, which clients get as the member list; null to pass on
+     *     the real list
      */
     private record Parts(
             ProxyTls tls,
@@ -119,7 +122,7 @@ record GrpcProxyCommand(ProxyContext context) {
             throws IOException, InterruptedException {
         Metrics metrics = new Metrics();
         ProcessMetrics.register(metrics);
-        CallMetrics calls = new CallMetrics(metrics, false, new SystemClock());
+        CallMetrics calls = new CallMetrics(metrics, /* isExtensive= */ false, new SystemClock());
         int sendBytesMax = GrpcProxyFlags.sendBytesMax(flags);
         Channel cluster =
                 ClientInterceptors.intercept(
@@ -169,6 +172,7 @@ record GrpcProxyCommand(ProxyContext context) {
             if (syncNanos > 0) {
                 new EndpointSync(parts.cluster(), context.log()).repeat(syncNanos);
             } else {
+                // Block until the process ends or this thread is interrupted.
                 new CountDownLatch(1).await();
             }
         }
@@ -187,10 +191,11 @@ record GrpcProxyCommand(ProxyContext context) {
                 flags.nanos("grpc-keepalive-interval"),
                 flags.nanos("grpc-keepalive-timeout"),
                 MemoryBudget.unbounded(),
-                false,
-                null);
+                /* certificatesNameUsers= */ false,
+                /* connections= */ null);
     }
 
+    /** Starts the listener for {@code --metrics-addr}. Returns null without that flag. */
     private @Nullable HttpListener metricsListener(
             ParsedFlags flags, Parts parts, GeneratedPages pages) throws IOException {
         String text = flags.text("metrics-addr");
@@ -239,12 +244,12 @@ record GrpcProxyCommand(ProxyContext context) {
                         pingNanos > 0 ? pingNanos : Long.MAX_VALUE,
                         flags.nanos("dial-keepalive-timeout"),
                         flags.isOn("permit-without-stream"),
-                        0, // UpstreamCalls limits the requests
+                        /* maxRequestBytes= */ 0, // UpstreamCalls limits the requests
                         GrpcProxyFlags.limit(flags, "max-recv-bytes", Integer.MAX_VALUE),
                         tls,
-                        "",
-                        "",
-                        ""),
+                        /* user= */ "",
+                        /* password= */ "",
+                        /* token= */ ""),
                 loops);
     }
 
@@ -254,26 +259,29 @@ record GrpcProxyCommand(ProxyContext context) {
     }
 
     /**
-     * The list of members for clients. It contains the proxies, so that clients do not go to the
-     * members directly. Null to pass on the real list.
+     * Returns the source of the member list that clients get. The list contains the proxies, so
+     * that clients do not go to the members directly. Returns null if clients get the real list.
      */
     private static @Nullable Supplier<List<Member>> proxies(
             ParsedFlags flags, @Nullable ProxyDirectory directory) {
         if (directory != null) {
             return directory::members;
         }
-        List<Member> alone = List.of(self(flags));
+        List<Member> alone = List.of(selfAsMember(flags));
         return flags.text("advertise-client-url").isEmpty() ? null : () -> alone;
     }
 
-    private static Member self(ParsedFlags flags) {
+    private static Member selfAsMember(ParsedFlags flags) {
         return Member.newBuilder()
                 .setName(hostName())
                 .addClientURLs(flags.text("advertise-client-url"))
                 .build();
     }
 
-    /** The directory in which this proxy registers; null if it does not. */
+    /**
+     * Creates the directory of proxies, a set of keys in the cluster in which this proxy registers.
+     * Returns null without {@code --resolver-prefix}.
+     */
     private @Nullable ProxyDirectory directory(ParsedFlags flags, EtcdClient members)
             throws IOException {
         String prefix = flags.text("resolver-prefix");
@@ -298,7 +306,7 @@ record GrpcProxyCommand(ProxyContext context) {
                             tls.authorities(),
                             tls.certificate(),
                             tls.key(),
-                            null,
+                            /* serverName= */ null,
                             tls.skipsVerification()));
         }
         PlinthClient cluster;
@@ -310,7 +318,7 @@ record GrpcProxyCommand(ProxyContext context) {
         return new ProxyDirectory(
                 cluster.namespace(Bytes.of(flags.text("namespace"))),
                 prefix,
-                self(flags),
+                selfAsMember(flags),
                 Duration.ofSeconds(flags.number("resolver-ttl")),
                 context.log());
     }

@@ -9,7 +9,10 @@ import java.util.List;
 
 /** The flags of {@code etcd grpc-proxy start}. */
 final class GrpcProxyFlags {
-    /** What etcd's client sends at most if {@code --max-send-bytes} is not positive. */
+    /**
+     * The size limit for requests if {@code --max-send-bytes} is not positive. It is the default of
+     * etcd's client.
+     */
     private static final int USUAL_SEND_BYTES_MAX = 2 << 20;
 
     private GrpcProxyFlags() {}
@@ -57,9 +60,10 @@ final class GrpcProxyFlags {
     }
 
     private static Flag of(String name, FlagType type, String initial, String usage) {
-        return new Flag(name, "", type, initial, usage, false);
+        return new Flag(name, /* shorthand= */ "", type, initial, usage, /* isRequired= */ false);
     }
 
+    /** Returns the flags for the proxy's connections to the cluster. */
     private static List<Flag> toCluster() {
         List<Flag> flags =
                 new ArrayList<>(
@@ -122,6 +126,7 @@ final class GrpcProxyFlags {
         return flags;
     }
 
+    /** Returns the flags for the connections of clients to the proxy. */
     private static List<Flag> toClients() {
         return List.of(
                 Flag.text("listen-addr", "127.0.0.1:23790", "listen address"),
@@ -190,21 +195,27 @@ final class GrpcProxyFlags {
         return limit(flags, "max-send-bytes", USUAL_SEND_BYTES_MAX);
     }
 
-    /** The value of a limit, for which 0 or less asks for the usual one. */
+    /**
+     * Returns the value of a flag that sets a limit, or {@code usual} if the value is 0 or less.
+     */
     static int limit(ParsedFlags flags, String name, int usual) {
         long given = flags.number(name);
         return given > 0 ? (int) Math.min(given, Integer.MAX_VALUE) : usual;
     }
 
-    /** Fails if clients would not get what a flag promises them. */
+    /**
+     * Fails if the flags are incomplete, or ask for leasing, which this proxy does not have. Warns
+     * about {@code --enable-pprof}, which has no effect.
+     */
     static void requirePossible(ParsedFlags flags, ProxyContext context) throws ToolFailure {
-        // Other proxies with this prefix would go on serving keys that this one has overwritten.
+        // Ignoring this flag would be unsafe: other proxies with the same prefix would go on
+        // serving cached keys that this one has overwritten.
         if (!flags.text("experimental-leasing-prefix").isEmpty()) {
             throw context.failed(
                     "--experimental-leasing-prefix is not supported by Plinth's grpc-proxy:"
                             + " linearizable reads are always answered by the cluster");
         }
-        requireDirectory(flags, context);
+        requireResolverFlags(flags, context);
         if (flags.isOn("enable-pprof")) {
             context.log()
                     .warn(
@@ -213,8 +224,11 @@ final class GrpcProxyFlags {
         }
     }
 
-    /** Fails unless the flags for the directory of proxies are either all set or all missing. */
-    private static void requireDirectory(ParsedFlags flags, ProxyContext context)
+    /**
+     * Fails unless the flags with which a proxy registers itself in the cluster are given together
+     * or not at all.
+     */
+    private static void requireResolverFlags(ParsedFlags flags, ProxyContext context)
             throws ToolFailure {
         String prefix = flags.text("resolver-prefix");
         long ttl = flags.number("resolver-ttl");

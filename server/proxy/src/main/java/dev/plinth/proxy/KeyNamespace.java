@@ -22,23 +22,24 @@ import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.key.KeyBytes;
 
 /**
- * Implements the gRPC proxy's {@code --namespace}: the methods {@code in} translate the keys of
- * requests for the cluster, and the methods {@code out} those of responses for the clients. With a
- * prefix, clients only see the keys below it, without the prefix. Without one, all messages stay
- * unchanged. Thread-safe.
+ * Implements the gRPC proxy's {@code --namespace}, a prefix for all keys. The methods named {@code
+ * in} add the prefix to the keys of requests, and those named {@code out} remove it from the keys
+ * of responses. So clients only see the keys that start with it. If the prefix is empty, all
+ * messages stay unchanged. Thread-safe.
  */
 final class KeyNamespace {
     private final ByteString prefix;
-    private final ByteString end;
+    private final ByteString prefixEnd;
 
     /**
      * @param prefix empty to show all keys
      */
     KeyNamespace(ByteString prefix) {
         this.prefix = prefix;
-        this.end = KeyBytes.prefixEnd(prefix);
+        this.prefixEnd = KeyBytes.prefixEnd(prefix);
     }
 
+    /** Whether clients see all keys, because the prefix is empty. */
     boolean isWhole() {
         return prefix.isEmpty();
     }
@@ -56,7 +57,7 @@ final class KeyNamespace {
     private ByteString endIn(ByteString rangeEnd) {
         return rangeEnd.isEmpty()
                 ? rangeEnd
-                : rangeEnd.equals(KeyBytes.ZERO) ? end : prefix.concat(rangeEnd);
+                : rangeEnd.equals(KeyBytes.ZERO) ? prefixEnd : prefix.concat(rangeEnd);
     }
 
     RangeRequest in(RangeRequest request) {
@@ -89,12 +90,12 @@ final class KeyNamespace {
         for (Compare.Builder compare : changed.getCompareBuilderList()) {
             compare.setKey(in(compare.getKey())).setRangeEnd(endIn(compare.getRangeEnd()));
         }
-        changed.getSuccessBuilderList().forEach(this::putIn);
-        changed.getFailureBuilderList().forEach(this::putIn);
+        changed.getSuccessBuilderList().forEach(this::addPrefix);
+        changed.getFailureBuilderList().forEach(this::addPrefix);
         return changed.build();
     }
 
-    private void putIn(RequestOp.Builder operation) {
+    private void addPrefix(RequestOp.Builder operation) {
         switch (operation.getRequestCase()) {
             case REQUEST_RANGE -> operation.setRequestRange(in(operation.getRequestRange()));
             case REQUEST_PUT -> operation.setRequestPut(in(operation.getRequestPut()));
@@ -129,7 +130,7 @@ final class KeyNamespace {
         return key.startsWith(prefix) ? key.substring(prefix.size()) : key;
     }
 
-    private void takeOut(KeyValue.Builder pair) {
+    private void removePrefix(KeyValue.Builder pair) {
         pair.setKey(out(pair.getKey()));
     }
 
@@ -138,7 +139,7 @@ final class KeyNamespace {
             return response;
         }
         RangeResponse.Builder changed = response.toBuilder();
-        changed.getKvsBuilderList().forEach(this::takeOut);
+        changed.getKvsBuilderList().forEach(this::removePrefix);
         return changed.build();
     }
 
@@ -147,7 +148,7 @@ final class KeyNamespace {
             return response;
         }
         PutResponse.Builder changed = response.toBuilder();
-        takeOut(changed.getPrevKvBuilder());
+        removePrefix(changed.getPrevKvBuilder());
         return changed.build();
     }
 
@@ -156,7 +157,7 @@ final class KeyNamespace {
             return response;
         }
         DeleteRangeResponse.Builder changed = response.toBuilder();
-        changed.getPrevKvsBuilderList().forEach(this::takeOut);
+        changed.getPrevKvsBuilderList().forEach(this::removePrefix);
         return changed.build();
     }
 
@@ -165,11 +166,11 @@ final class KeyNamespace {
             return response;
         }
         TxnResponse.Builder changed = response.toBuilder();
-        changed.getResponsesBuilderList().forEach(this::takeOut);
+        changed.getResponsesBuilderList().forEach(this::removePrefix);
         return changed.build();
     }
 
-    private void takeOut(ResponseOp.Builder response) {
+    private void removePrefix(ResponseOp.Builder response) {
         switch (response.getResponseCase()) {
             case RESPONSE_RANGE -> response.setResponseRange(out(response.getResponseRange()));
             case RESPONSE_PUT -> response.setResponsePut(out(response.getResponsePut()));
@@ -186,9 +187,9 @@ final class KeyNamespace {
         }
         WatchResponse.Builder changed = response.toBuilder();
         for (Event.Builder event : changed.getEventsBuilderList()) {
-            takeOut(event.getKvBuilder());
+            removePrefix(event.getKvBuilder());
             if (event.hasPrevKv()) {
-                takeOut(event.getPrevKvBuilder());
+                removePrefix(event.getPrevKvBuilder());
             }
         }
         return changed.build();

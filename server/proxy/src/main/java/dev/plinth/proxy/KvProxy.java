@@ -28,7 +28,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The gRPC proxy's KV service, which handles reads and writes of keys. The cache responds to
- * serializable reads if it can, and the cluster responds to everything else.
+ * serializable reads if it can, and the cluster responds to everything else. Each write is reported
+ * to {@link ResponseCache#written}, which drops the outdated responses. The revision 0 there means
+ * that the call has failed, and its outcome is unknown.
  */
 final class KvProxy extends KVGrpc.KVImplBase {
     private final Channel cluster;
@@ -47,15 +49,15 @@ final class KvProxy extends KVGrpc.KVImplBase {
     public void range(RangeRequest request, StreamObserver<RangeResponse> client) {
         String token = ClientIdentity.current().token();
         if (request.getSerializable()) {
-            RangeResponse known;
+            RangeResponse cached;
             try {
-                known = cache.get(token, request);
+                cached = cache.get(token, request);
             } catch (StatusRuntimeException e) {
                 client.onError(e);
                 return;
             }
-            if (known != null) {
-                client.onNext(known);
+            if (cached != null) {
+                client.onNext(cached);
                 client.onCompleted();
                 return;
             }
@@ -79,7 +81,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 KVGrpc.getPutMethod(),
                 request,
                 keys::in,
-                () -> cache.written(request.getKey(), ByteString.EMPTY, 0),
+                () -> cache.written(request.getKey(), ByteString.EMPTY, /* revision= */ 0),
                 client,
                 response -> {
                     long revision = response.getHeader().getRevision();
@@ -95,7 +97,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 KVGrpc.getDeleteRangeMethod(),
                 request,
                 keys::in,
-                () -> cache.written(request.getKey(), request.getRangeEnd(), 0),
+                () -> cache.written(request.getKey(), request.getRangeEnd(), /* revision= */ 0),
                 client,
                 response -> {
                     long revision = response.getHeader().getRevision();
@@ -111,11 +113,11 @@ final class KvProxy extends KVGrpc.KVImplBase {
                 KVGrpc.getTxnMethod(),
                 request,
                 keys::in,
-                () -> mayHaveDone(request),
+                () -> invalidateBothBranches(request),
                 client,
                 response -> {
                     TxnResponse seen = keys.out(response);
-                    hasDone(token, request, seen, response.getHeader());
+                    updateCache(token, request, seen, response.getHeader());
                     return seen;
                 });
     }
@@ -124,13 +126,13 @@ final class KvProxy extends KVGrpc.KVImplBase {
      * Drops the cached responses that a transaction may have made outdated, if its outcome is
      * unknown.
      */
-    private void mayHaveDone(TxnRequest request) {
+    private void invalidateBothBranches(TxnRequest request) {
         for (List<RequestOp> branch : List.of(request.getSuccessList(), request.getFailureList())) {
             for (RequestOp operation : branch) {
                 if (operation.hasRequestTxn()) {
-                    mayHaveDone(operation.getRequestTxn());
+                    invalidateBothBranches(operation.getRequestTxn());
                 } else {
-                    written(operation, 0);
+                    invalidate(operation, /* revision= */ 0);
                 }
             }
         }
@@ -143,7 +145,7 @@ final class KvProxy extends KVGrpc.KVImplBase {
      *
      * @param header contains the revision of the whole transaction
      */
-    private void hasDone(
+    private void updateCache(
             String token, TxnRequest request, TxnResponse response, ResponseHeader header) {
         long revision = header.getRevision();
         request.getCompareList()
@@ -155,19 +157,19 @@ final class KvProxy extends KVGrpc.KVImplBase {
             RequestOp operation = done.get(i);
             ResponseOp result = response.getResponses(i);
             if (operation.hasRequestTxn()) {
-                hasDone(token, operation.getRequestTxn(), result.getResponseTxn(), header);
+                updateCache(token, operation.getRequestTxn(), result.getResponseTxn(), header);
             } else if (operation.hasRequestRange()) {
                 cache.add(
                         token,
                         operation.getRequestRange(),
                         result.getResponseRange().toBuilder().setHeader(header).build());
             } else {
-                written(operation, revision);
+                invalidate(operation, revision);
             }
         }
     }
 
-    private void written(RequestOp operation, long revision) {
+    private void invalidate(RequestOp operation, long revision) {
         if (operation.hasRequestPut()) {
             cache.written(operation.getRequestPut().getKey(), ByteString.EMPTY, revision);
         } else if (operation.hasRequestDeleteRange()) {
@@ -193,20 +195,22 @@ final class KvProxy extends KVGrpc.KVImplBase {
     /**
      * Passes a call on to the cluster.
      *
-     * @param forget drops cached responses if the call fails, since it may still have changed
-     *     something
-     * @param responses converts the response
+     * @param convertRequest converts the request for the cluster; a {@link StatusRuntimeException}
+     *     rejects the call
+     * @param invalidateOnFailure drops cached responses if the call fails, since it may still have
+     *     changed something
+     * @param convertResponse converts the response for the client, and may update the cache
      */
     private <Q, A> void call(
             MethodDescriptor<Q, A> method,
             Q request,
-            UnaryOperator<Q> requests,
-            Runnable forget,
+            UnaryOperator<Q> convertRequest,
+            Runnable invalidateOnFailure,
             StreamObserver<A> client,
-            UnaryOperator<A> responses) {
-        Q changed;
+            UnaryOperator<A> convertResponse) {
+        Q converted;
         try {
-            changed = requests.apply(request);
+            converted = convertRequest.apply(request);
         } catch (StatusRuntimeException e) {
             client.onError(e);
             return;
@@ -214,43 +218,47 @@ final class KvProxy extends KVGrpc.KVImplBase {
         // With this handler, gRPC drops a response if the client has gone. Otherwise it would throw
         // an exception.
         ((ServerCallStreamObserver<A>) client).setOnCancelHandler(() -> {});
-        send(method, changed, forget, client, responses);
+        send(method, converted, invalidateOnFailure, client, convertResponse);
     }
 
+    /**
+     * Sends the request to the cluster. If {@link ReadOrder} finds that a serializable read has
+     * reached a member that is behind, this drops the response and sends a linearizable read.
+     */
     private <Q, A> void send(
             MethodDescriptor<Q, A> method,
-            Q changed,
-            Runnable forget,
+            Q converted,
+            Runnable invalidateOnFailure,
             StreamObserver<A> client,
-            UnaryOperator<A> responses) {
+            UnaryOperator<A> convertResponse) {
         long floor = order.floor();
         ClientCalls.asyncUnaryCall(
                 cluster.newCall(method, CallOptions.DEFAULT),
-                changed,
+                converted,
                 new StreamObserver<>() {
-                    private @Nullable Q instead;
+                    private @Nullable Q retry;
 
                     @Override
                     public void onNext(A response) {
-                        instead = order.instead(changed, response, floor);
-                        if (instead == null) {
-                            client.onNext(responses.apply(response));
+                        retry = order.instead(converted, response, floor);
+                        if (retry == null) {
+                            client.onNext(convertResponse.apply(response));
                         }
                     }
 
                     @Override
                     public void onError(Throwable failure) {
-                        forget.run();
+                        invalidateOnFailure.run();
                         client.onError(failure);
                     }
 
                     @Override
                     public void onCompleted() {
-                        Q again = instead;
+                        Q again = retry;
                         if (again == null) {
                             client.onCompleted();
                         } else {
-                            send(method, again, forget, client, responses);
+                            send(method, again, invalidateOnFailure, client, convertResponse);
                         }
                     }
                 });

@@ -23,7 +23,8 @@ import java.net.InetSocketAddress;
 
 /**
  * Logs each request and response as JSON, for {@code --experimental-enable-grpc-logging}. Unlike
- * etcd, it leaves out the messages about users, which have passwords and tokens.
+ * etcd, it leaves out the content of the Auth service's messages, because they contain passwords
+ * and tokens.
  */
 record MessageLog(Log log) implements ServerInterceptor {
     private static final JsonFormat.Printer JSON =
@@ -40,14 +41,14 @@ record MessageLog(Log log) implements ServerInterceptor {
                 new SimpleForwardingServerCall<>(call) {
                     @Override
                     public void sendMessage(A response) {
-                        write(call, response, false);
+                        write(call, response, /* isRequest= */ false);
                         super.sendMessage(response);
                     }
                 };
         return new SimpleForwardingServerCallListener<>(next.startCall(observed, headers)) {
             @Override
             public void onMessage(Q request) {
-                write(call, request, true);
+                write(call, request, /* isRequest= */ true);
                 super.onMessage(request);
             }
         };

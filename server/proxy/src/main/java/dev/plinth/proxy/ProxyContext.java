@@ -11,8 +11,8 @@ import java.util.List;
 /**
  * What the commands {@code gateway} and {@code grpc-proxy} need from the process.
  *
- * @param log its log
- * @param words its command line, for the log
+ * @param names looks up the DNS records for {@code --discovery-srv}
+ * @param words the arguments on the process's command line
  * @param verbosity switches the log to the level {@code debug}
  * @param readiness tells the program which started this process that it is ready
  */
@@ -27,7 +27,9 @@ record ProxyContext(
         words = List.copyOf(words);
     }
 
-    /** Logs the command line, as etcd does first. */
+    /**
+     * Logs the command line without its secrets. etcd also begins its log with the command line.
+     */
     void logStart() {
         List<String> all = new ArrayList<>();
         all.add("etcd");
@@ -36,8 +38,8 @@ record ProxyContext(
     }
 
     /**
-     * Prints a message on standard output, as etcd does for this kind of failure, and returns the
-     * exception to throw.
+     * Prints a message on standard output, and returns the exception to throw. This is for the
+     * failures that etcd prints there instead of on standard error.
      */
     ToolFailure refused(String message) {
         console.println(message);

@@ -28,7 +28,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * The list of all proxies with the same {@code --resolver-prefix}, so that clients can find all of
  * them through any one. Each proxy registers itself with a key that disappears if the proxy dies.
- * Keys and values are those of etcd's proxy. Thread-safe.
+ * Keys and values have the same format as in etcd's proxy. Thread-safe.
  */
 final class ProxyDirectory implements AutoCloseable {
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -41,11 +41,12 @@ final class ProxyDirectory implements AutoCloseable {
     private final Member self;
     private final Duration ttl;
     private final Log log;
-    private volatile List<Member> entered = List.of();
+    private volatile List<Member> registered = List.of();
     private volatile boolean isClosed;
 
     /**
-     * @param cluster sees the same keys as the proxy's clients; the directory closes it
+     * @param cluster a client that sees the same keys as the proxy's clients; the directory closes
+     *     it
      * @param self name and address of this proxy
      * @param ttl how long the key remains after the proxy has died
      */
@@ -61,17 +62,20 @@ final class ProxyDirectory implements AutoCloseable {
      * Registers this proxy and follows the others until the directory is closed. Uses two threads.
      */
     void start(Executor background) {
-        background.execute(() -> repeat(this::enter, "failed to create a session"));
+        background.execute(() -> repeat(this::register, "failed to create a session"));
         background.execute(() -> repeat(this::follow, "failed to follow the other proxies"));
     }
 
-    /** All proxies. If none is registered yet, only this one. */
+    /** Returns all registered proxies, or only this one if none is registered yet. */
     List<Member> members() {
-        List<Member> known = entered;
+        List<Member> known = registered;
         return known.isEmpty() ? List.of(self) : known;
     }
 
-    private void repeat(Runnable step, String failure) {
+    /**
+     * Runs {@code step} again and again, with a pause in between, until the directory is closed.
+     */
+    private void repeat(Runnable step, String failureMessage) {
         while (!isClosed) {
             try {
                 step.run();
@@ -79,7 +83,7 @@ final class ProxyDirectory implements AutoCloseable {
                 if (isClosed) {
                     return;
                 }
-                log.warn(failure, "error", e.getMessage());
+                log.warn(failureMessage, "error", e.getMessage());
             }
             EtcdClient.pause(PAUSE_NANOS);
         }
@@ -93,7 +97,7 @@ final class ProxyDirectory implements AutoCloseable {
     }
 
     /** Registers this proxy. Returns when the registration is lost. */
-    private void enter() {
+    private void register() {
         String address = self.getClientURLs(0);
         try (Session session = Session.open(cluster, ttl)) {
             var _ =
@@ -111,10 +115,15 @@ final class ProxyDirectory implements AutoCloseable {
         }
     }
 
+    /** Reads the keys of all proxies, and then watches them. Blocks while it does so. */
     private void follow() {
         Mirror.follow(cluster, KeyRange.prefix(prefix), new Entries());
     }
 
+    /**
+     * Updates the list of proxies from their keys: first from a full reading, and then from each
+     * change.
+     */
     private final class Entries implements Mirror.Sink {
         private final SortedMap<Bytes, Member> members = new TreeMap<>();
 
@@ -133,7 +142,7 @@ final class ProxyDirectory implements AutoCloseable {
 
         @Override
         public void complete(long revision) {
-            entered = List.copyOf(members.values());
+            registered = List.copyOf(members.values());
         }
 
         @Override
@@ -142,10 +151,11 @@ final class ProxyDirectory implements AutoCloseable {
                 case WatchItem.Put put -> item(put.now());
                 case WatchItem.Delete delete -> members.remove(delete.key());
             }
-            entered = List.copyOf(members.values());
+            registered = List.copyOf(members.values());
         }
     }
 
+    /** Encodes a proxy as the JSON value of its key. */
     static String entry(Member proxy) {
         JsonObject metadata = new JsonObject();
         metadata.addProperty(NAME, proxy.getName());

@@ -5,10 +5,11 @@ import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.observability.Metrics;
 
 /**
- * The proxy's metrics, with etcd's names.
+ * The gRPC proxy's metrics, with etcd's names.
  *
- * @param misses responses that were not in the cache
- * @param cached responses in the cache
+ * @param hits serializable reads that the cache has answered
+ * @param misses serializable reads whose response was not in the cache
+ * @param cached the number of responses in the cache
  * @param coalescedWatches clients' watches that did not need another watch of the cluster
  * @param coalescedEvents responses that the cluster did not have to send because watches are shared
  */

@@ -34,7 +34,7 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
     private static final String TEXT = "text/plain; charset=utf-8";
     private static final long READ_SECONDS = 1;
     private static final long WATCH_SECONDS = 3;
-    private static final ByteString PROBE = ByteString.copyFromUtf8("a");
+    private static final ByteString PROBE_KEY = ByteString.copyFromUtf8("a");
 
     GeneratedPages pages(Executor background) {
         return new GeneratedPages(
@@ -55,6 +55,7 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
         return new Page(200, form.contentType(), form.write(metrics));
     }
 
+    /** Returns the health page. An empty {@code failure} means that the check has passed. */
     private static Page health(String failure) {
         String text =
                 "{\"health\":\"%s\",\"reason\":%s}"
@@ -73,7 +74,7 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
                             server,
                             KVGrpc.getRangeMethod(),
                             CallOptions.DEFAULT.withDeadlineAfter(READ_SECONDS, TimeUnit.SECONDS),
-                            RangeRequest.newBuilder().setKey(PROBE).build());
+                            RangeRequest.newBuilder().setKey(PROBE_KEY).build());
             return "";
         } catch (StatusRuntimeException e) {
             return e.getStatus().getCode() == Status.Code.PERMISSION_DENIED
@@ -82,6 +83,10 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
         }
     }
 
+    /**
+     * Makes a read and creates a watch through this proxy. Returns why that failed; empty if it did
+     * not fail.
+     */
     private String ownFailure() {
         String failure = readFailure(self);
         if (!failure.isEmpty()) {
@@ -93,7 +98,7 @@ record ProxyPages(Channel cluster, Channel self, MemberMetricsReader members, Me
         try {
             watch.write(
                     WatchRequest.newBuilder()
-                            .setCreateRequest(WatchCreateRequest.newBuilder().setKey(PROBE))
+                            .setCreateRequest(WatchCreateRequest.newBuilder().setKey(PROBE_KEY))
                             .build());
             return watch.read(WATCH_SECONDS, TimeUnit.SECONDS) == null ? "WATCH ENDED" : "";
         } catch (TimeoutException _) {

@@ -68,7 +68,8 @@ final class ProxyServices {
     /**
      * Returns the definitions of the services.
      *
-     * @param proxies the list of members for clients; null to pass on the real list
+     * @param proxies supplies the proxies, which clients get as the member list; null to pass on
+     *     the real list
      */
     List<ServerServiceDefinition> definitions(@Nullable Supplier<List<Member>> proxies) {
         return List.of(
@@ -125,7 +126,7 @@ final class ProxyServices {
                                 !READING_AUTH.contains(String.valueOf(method.getBareMethodName())))
                         .map(method ->
                                 relay(
-                                        inBytes(method),
+                                        withRawMessages(method),
                                         UnaryOperator.identity(),
                                         response -> {
                                             cache.clear();
@@ -145,20 +146,23 @@ final class ProxyServices {
     }
 
     /**
-     * Defines a service. Passes all methods on unchanged, except the given ones. Of two with the
-     * same name, the later one counts.
+     * Defines a service that relays all its methods to the cluster unchanged, except for those in
+     * {@code overrides}. If two overrides have the same name, the later one counts.
      */
     private ServerServiceDefinition service(
-            ServiceDescriptor service, ServerMethodDefinition<?, ?>... own) {
+            ServiceDescriptor service, ServerMethodDefinition<?, ?>... overrides) {
         ServerServiceDefinition.Builder builder =
                 ServerServiceDefinition.builder(service.getName());
         Map<String, ServerMethodDefinition<?, ?>> methods = new HashMap<>();
         for (MethodDescriptor<?, ?> method : service.getMethods()) {
             methods.put(
                     method.getFullMethodName(),
-                    relay(inBytes(method), UnaryOperator.identity(), UnaryOperator.identity()));
+                    relay(
+                            withRawMessages(method),
+                            UnaryOperator.identity(),
+                            UnaryOperator.identity()));
         }
-        for (ServerMethodDefinition<?, ?> method : own) {
+        for (ServerMethodDefinition<?, ?> method : overrides) {
             methods.put(method.getMethodDescriptor().getFullMethodName(), method);
         }
         methods.values().forEach(builder::addMethod);
@@ -171,7 +175,7 @@ final class ProxyServices {
                 method, new Relay<>(cluster, method, requests, responses));
     }
 
-    private static MethodDescriptor<byte[], byte[]> inBytes(MethodDescriptor<?, ?> method) {
+    private static MethodDescriptor<byte[], byte[]> withRawMessages(MethodDescriptor<?, ?> method) {
         return method.toBuilder(Bytes.INSTANCE, Bytes.INSTANCE).build();
     }
 

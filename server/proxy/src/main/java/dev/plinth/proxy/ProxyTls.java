@@ -40,8 +40,9 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                         || given.authorities() != null
                         || given.isAutomatic();
         if (!isSecure) {
-            return new ProxyTls(ofCluster(flags), null, null);
+            return new ProxyTls(ofCluster(flags), /* clients= */ null, /* self= */ null);
         }
+        // With --auto-tls and no certificate, this generates one in the data directory.
         TlsSettings settings =
                 AutoTlsCertificate.complete(
                         given,
@@ -58,7 +59,8 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
                         String.valueOf(settings.certificate()),
                         String.valueOf(settings.key()),
                         flags.text("trusted-ca-file"),
-                        !given.hasCertificate())); // nobody has signed a generated certificate
+                        // No authority has signed a generated certificate.
+                        /* skipsVerification= */ !given.hasCertificate()));
     }
 
     private static TlsSettings ofListeners(ParsedFlags flags) {
@@ -66,15 +68,15 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
         return new TlsSettings(
                 flags.path("cert-file"),
                 flags.path("key-file"),
-                null, // no other certificate for outgoing connections
-                null,
+                /* dialCertificate= */ null,
+                /* dialKey= */ null,
                 authorities,
                 flags.path("client-crl-file"),
-                authorities != null,
-                List.of(), // accepts certificates with any name
-                List.of(),
-                false, // and from any address
-                false,
+                /* demandsCertificate= */ authorities != null,
+                /* allowedNames= */ List.of(), // empty accepts all
+                /* allowedHosts= */ List.of(),
+                /* matchesAddress= */ false,
+                /* isForPeers= */ false,
                 flags.isOn("auto-tls"),
                 flags.number("self-signed-cert-validity"),
                 flags.text("tls-min-version"),
@@ -96,7 +98,7 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
             return null;
         }
         if (!certificate.isEmpty()) {
-            requireNobody(certificate);
+            requireNoCommonName(certificate);
         }
         return TlsFlags.files(certificate, key, authorities, skipsVerification);
     }
@@ -105,7 +107,7 @@ record ProxyTls(@Nullable TlsFiles cluster, @Nullable ServerTls clients, @Nullab
      * Rejects a certificate with a common name. Members would take that for the user name, and all
      * clients of the proxy would have this user's rights.
      */
-    private static void requireNobody(String certificate) throws TlsException {
+    private static void requireNoCommonName(String certificate) throws TlsException {
         try {
             X509Certificate shown =
                     PemKeys.certificates(CredentialFiles.read(Path.of(certificate))).getFirst();

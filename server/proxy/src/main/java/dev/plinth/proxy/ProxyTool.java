@@ -23,8 +23,8 @@ public final class ProxyTool {
 
     public static void main(String[] decoded) {
         JdkSettings.apply();
-        Log log = new Log(SinkLoggerFinder.processSink(), "");
-        SinkLoggerFinder.adoptJavaUtilLogging(false);
+        Log log = new Log(SinkLoggerFinder.processSink(), /* name= */ "");
+        SinkLoggerFinder.adoptJavaUtilLogging(/* isDebug= */ false);
         LogSetup.writeInBackground(SinkLoggerFinder.processSink());
         Runtime.getRuntime().addShutdownHook(new Thread(log::drain, "last lines"));
         List<String> words = ProcessWords.of(decoded);
@@ -34,8 +34,8 @@ public final class ProxyTool {
                         log,
                         DnsNameService.ofSystem(),
                         words,
-                        ProxyTool::tellEverything,
-                        () -> notifyStarter(log));
+                        ProxyTool::enableDebugLog,
+                        () -> notifySystemd(log));
         System.exit(run(context));
     }
 
@@ -47,16 +47,17 @@ public final class ProxyTool {
                                 new GatewayCommand(context).command(),
                                 new GrpcProxyCommand(context).command());
         // etcd prints errors in the arguments twice.
-        return new CommandLine(root, context.console(), true).execute(context.words());
+        return new CommandLine(root, context.console(), /* repeatsErrors= */ true)
+                .execute(context.words());
     }
 
-    private static void tellEverything() {
+    private static void enableDebugLog() {
         SinkLoggerFinder.processSink().setLevel(LogLevel.DEBUG);
-        SinkLoggerFinder.adoptJavaUtilLogging(true);
+        SinkLoggerFinder.adoptJavaUtilLogging(/* isDebug= */ true);
     }
 
-    private static void notifyStarter(Log log) {
-        try (SocketLoops sockets = SocketLoops.open(1)) {
+    private static void notifySystemd(Log log) {
+        try (SocketLoops sockets = SocketLoops.open(/* loops= */ 1)) {
             SystemdNotifier.ready(System.getenv().getOrDefault("NOTIFY_SOCKET", ""), sockets, log);
         }
     }

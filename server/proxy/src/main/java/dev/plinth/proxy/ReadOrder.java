@@ -11,22 +11,30 @@ import org.jspecify.annotations.Nullable;
 /**
  * Keeps serializable reads from going back in time when they reach another member, for {@code
  * --experimental-serializable-ordering}. A read whose member is behind is repeated as a
- * linearizable one. Any thread.
+ * linearizable one. Thread-safe.
  */
 final class ReadOrder {
     private final boolean isOn;
-    private final AtomicLong newest = new AtomicLong();
+    private final AtomicLong newestRevision = new AtomicLong();
 
     ReadOrder(boolean isOn) {
         this.isOn = isOn;
     }
 
-    /** The revision that the response to a request must have at least, if it is sent now. */
+    /**
+     * Returns the highest revision of all responses so far. The response to a request that is sent
+     * now must have at least this revision.
+     */
     long floor() {
-        return newest.get();
+        return newestRevision.get();
     }
 
-    /** Notes a response. Returns the request to send instead, or null if the response will do. */
+    /**
+     * Notes the revision of a response, and checks whether the response is too old.
+     *
+     * @param floor the value of {@link #floor} when the request was sent
+     * @return the linearizable request to send instead, or null if the client may get the response
+     */
     @SuppressWarnings("unchecked") // each case returns its own type
     <Q> @Nullable Q instead(Q request, Object response, long floor) {
         if (!isOn) {
@@ -35,7 +43,7 @@ final class ReadOrder {
         Message message = (Message) response;
         var header = message.getDescriptorForType().findFieldByName("header");
         long revision = ((ResponseHeader) message.getField(header)).getRevision();
-        newest.accumulateAndGet(revision, Math::max);
+        newestRevision.accumulateAndGet(revision, Math::max);
         if (revision >= floor) {
             return null;
         }

@@ -41,34 +41,33 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
     @Override
     public ServerCall.Listener<Q> startCall(ServerCall<Q, A> client, Metadata headers) {
         ClientCall<Q, A> server = cluster.newCall(method, CallOptions.DEFAULT);
-        Pace up = new Pace(server::isReady, client::request);
-        Pace down = new Pace(client::isReady, server::request);
-        server.start(new FromCluster(client, up, down), new Metadata());
+        FlowControl toCluster = new FlowControl(server::isReady, client::request);
+        FlowControl toClient = new FlowControl(client::isReady, server::request);
+        server.start(new FromCluster(client, toCluster, toClient), new Metadata());
         client.request(1);
         server.request(1);
-        return new FromClient(server, up, down);
+        return new FromClient(server, toCluster, toClient);
     }
 
     /**
-     * One direction of a call. It requests the next message when the last one was passed on and the
-     * receiver has room.
+     * The flow control for one direction of a call. It requests the next message when the last one
+     * was passed on and the receiver has room.
      */
-    private static final class Pace {
-        private final BooleanSupplier room;
+    private static final class FlowControl {
+        private final BooleanSupplier receiverHasRoom;
 
-        /** Requests messages from the sender. */
-        private final IntConsumer source;
+        private final IntConsumer requestFromSender;
 
         private boolean isHeldBack;
 
-        Pace(BooleanSupplier room, IntConsumer source) {
-            this.room = room;
-            this.source = source;
+        FlowControl(BooleanSupplier receiverHasRoom, IntConsumer requestFromSender) {
+            this.receiverHasRoom = receiverHasRoom;
+            this.requestFromSender = requestFromSender;
         }
 
         synchronized void passedOn() {
-            if (room.getAsBoolean()) {
-                source.accept(1);
+            if (receiverHasRoom.getAsBoolean()) {
+                requestFromSender.accept(1);
             } else {
                 isHeldBack = true;
             }
@@ -77,21 +76,21 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
         synchronized void ready() {
             if (isHeldBack) {
                 isHeldBack = false;
-                source.accept(1);
+                requestFromSender.accept(1);
             }
         }
     }
 
     private final class FromClient extends ServerCall.Listener<Q> {
         private final ClientCall<Q, A> server;
-        private final Pace up;
-        private final Pace down;
+        private final FlowControl toCluster;
+        private final FlowControl toClient;
         private boolean isRefused;
 
-        FromClient(ClientCall<Q, A> server, Pace up, Pace down) {
+        FromClient(ClientCall<Q, A> server, FlowControl toCluster, FlowControl toClient) {
             this.server = server;
-            this.up = up;
-            this.down = down;
+            this.toCluster = toCluster;
+            this.toClient = toClient;
         }
 
         @Override
@@ -105,7 +104,7 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
                 return;
             }
             server.sendMessage(changed);
-            up.passedOn();
+            toCluster.passedOn();
         }
 
         @Override
@@ -122,19 +121,19 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
 
         @Override
         public void onReady() {
-            down.ready();
+            toClient.ready();
         }
     }
 
     private final class FromCluster extends ClientCall.Listener<A> {
         private final ServerCall<Q, A> client;
-        private final Pace up;
-        private final Pace down;
+        private final FlowControl toCluster;
+        private final FlowControl toClient;
 
-        FromCluster(ServerCall<Q, A> client, Pace up, Pace down) {
+        FromCluster(ServerCall<Q, A> client, FlowControl toCluster, FlowControl toClient) {
             this.client = client;
-            this.up = up;
-            this.down = down;
+            this.toCluster = toCluster;
+            this.toClient = toClient;
         }
 
         @Override
@@ -145,19 +144,21 @@ final class Relay<Q, A> implements ServerCallHandler<Q, A> {
         @Override
         public void onMessage(A message) {
             client.sendMessage(responses.apply(message));
-            down.passedOn();
+            toClient.passedOn();
         }
 
         @Override
         public void onReady() {
-            up.ready();
+            toCluster.ready();
         }
 
         @Override
         public void onClose(Status status, Metadata trailers) {
             // FromClient cancels the call with this cause if the proxy rejects a request.
-            boolean isOurs = status.getCause() instanceof StatusRuntimeException;
-            client.close(isOurs ? Status.fromThrowable(status.getCause()) : status, new Metadata());
+            boolean isRefusedByProxy = status.getCause() instanceof StatusRuntimeException;
+            client.close(
+                    isRefusedByProxy ? Status.fromThrowable(status.getCause()) : status,
+                    new Metadata());
         }
     }
 }

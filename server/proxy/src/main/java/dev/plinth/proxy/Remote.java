@@ -28,7 +28,7 @@ final class Remote {
     }
 
     Endpoint endpoint() {
-        return new Endpoint("", new HostPort(target.host(), target.port()).text());
+        return new Endpoint(/* scheme= */ "", new HostPort(target.host(), target.port()).text());
     }
 
     /** The host, as messages show it. */
@@ -43,7 +43,7 @@ final class Remote {
                 : "[" + name + "]:" + target.port();
     }
 
-    /** Whether the last attempt to reach it succeeded; true before the first one. */
+    /** Whether the last attempt to reach this server succeeded; true before the first attempt. */
     boolean isActive() {
         return isActive;
     }

@@ -12,11 +12,13 @@ import org.jspecify.annotations.Nullable;
  * hundred if others have a weight. Thread-safe.
  */
 final class RemoteChoice {
-    /** The servers without a weight together get one of so many connections. */
-    private static final int ONE_OF = 100;
+    /** The servers without a weight together get one in this many connections. */
+    private static final int UNWEIGHTED_ONE_IN = 100;
 
     private final List<Remote> remotes;
     private final RandomGenerator random;
+
+    /** The index in {@link #remotes} of the server whose turn is next. */
     private int turn;
 
     RemoteChoice(List<Remote> remotes, RandomGenerator random) {
@@ -37,18 +39,19 @@ final class RemoteChoice {
             }
         }
         List<Remote> weighted = new ArrayList<>();
-        List<Remote> others = new ArrayList<>();
-        int sum = 0;
+        List<Remote> unweighted = new ArrayList<>();
+        int weightSum = 0;
         for (Remote remote : remotes) {
             if (remote.isActive() && remote.target().priority() == priority) {
-                (remote.target().weight() > 0 ? weighted : others).add(remote);
-                sum += remote.target().weight();
+                (remote.target().weight() > 0 ? weighted : unweighted).add(remote);
+                weightSum += remote.target().weight();
             }
         }
-        if (!weighted.isEmpty() && (others.isEmpty() || random.nextInt(ONE_OF) != 0)) {
-            return byWeight(weighted, random.nextInt(sum));
+        if (!weighted.isEmpty()
+                && (unweighted.isEmpty() || random.nextInt(UNWEIGHTED_ONE_IN) != 0)) {
+            return byWeight(weighted, random.nextInt(weightSum));
         }
-        return others.isEmpty() ? null : inTurn(others);
+        return unweighted.isEmpty() ? null : inTurn(unweighted);
     }
 
     /** Chooses the next server in turn. The turn of a failed server goes to the one after it. */
@@ -62,6 +65,10 @@ final class RemoteChoice {
         }
     }
 
+    /**
+     * Returns the server in whose part {@code chosen} falls, if the numbers from 0 up to the sum of
+     * the weights are divided by weight.
+     */
     private static Remote byWeight(List<Remote> weighted, int chosen) {
         int end = 0;
         for (Remote remote : weighted) {

@@ -28,11 +28,11 @@ import java.util.concurrent.TimeUnit;
  * without the lock, so each callback first enters a synchronized method of this class.
  */
 final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
-    /** With so many requests of a client unanswered, the proxy stops reading further ones. */
+    /** If this many requests of a client are unanswered, the proxy stops reading further ones. */
     private static final int PENDING_MAX = 256;
 
     /**
-     * The time to live of a lease that does not exist, as etcd's proxy reports it. Members say 0.
+     * The time to live that etcd's proxy reports for a lease that does not exist. Members report 0.
      */
     private static final long NO_LEASE = -1;
 
@@ -132,7 +132,7 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
         broken.waiting.forEach(stream::renew);
     }
 
-    /** A stream to the cluster, shared by all clients with the same caller. */
+    /** A stream to the cluster, shared by all clients with the same identity. */
     private final class ClusterStream {
         private final ClientIdentity caller;
         private final Set<Client> clients = new HashSet<>();
@@ -160,9 +160,10 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
                         @Override
                         public void onClose(Status status, Metadata trailers) {
                             // gRPC may call this during call.start(), when the new stream is not
-                            // in the map yet.
+                            // in the map yet. So handle it later.
                             scheduler.schedule(
-                                    0, () -> RenewalProxy.this.onClose(ClusterStream.this, status));
+                                    /* delayNanos= */ 0,
+                                    () -> RenewalProxy.this.onClose(ClusterStream.this, status));
                         }
                     },
                     new Metadata());
@@ -185,6 +186,8 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
     private final class Client implements StreamObserver<LeaseKeepAliveRequest> {
         private final ClientIdentity caller;
         private final ServerCallStreamObserver<LeaseKeepAliveResponse> responses;
+
+        /** The number of this client's requests that have no response yet. */
         private int pending;
 
         /** Whether the next request has been asked for and has not arrived. */
@@ -221,8 +224,10 @@ final class RenewalProxy extends LeaseGrpc.LeaseImplBase {
             pending--;
             readNextRequest();
             if (hasSentAll && pending == 0) {
-                // This may end the stream to the cluster, whose callback is still running.
-                scheduler.schedule(0, () -> RenewalProxy.this.end(this, Status.OK));
+                // Do this later, because it may end the stream to the cluster, whose callback is
+                // still running.
+                scheduler.schedule(
+                        /* delayNanos= */ 0, () -> RenewalProxy.this.end(this, Status.OK));
             }
         }
 

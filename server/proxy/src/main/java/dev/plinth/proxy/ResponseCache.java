@@ -15,19 +15,20 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Caches responses to serializable reads. Such a response may be old, but never older than a write
- * that went through this proxy. Each user has separate responses, because permissions differ.
- * Thread-safe.
+ * Caches responses to serializable reads. Such a response may be old, but never older than a put,
+ * delete or transaction that went through this proxy. Each user has separate responses, because
+ * permissions differ. Thread-safe.
  *
  * <p>A read's response may arrive after that of a later write. Its revision shows this, and it is
- * then not cached. A write costs one look-up, and a comparison with each cached range.
+ * then not cached. A write of one key costs one look-up, and a comparison with each cached range.
  */
 final class ResponseCache {
-    /** The same number as in etcd's proxy. */
+    /** The limit for the number of responses, as in etcd's proxy. */
     static final int RESPONSES_MAX = 2048;
 
     /**
-     * If responses are large, those that were not used for the longest time are dropped earlier.
+     * The limit for the total size of the responses. Above either limit, the least recently used
+     * ones are dropped.
      */
     private static final long BYTES_MAX = 64L << 20;
 
@@ -35,37 +36,45 @@ final class ResponseCache {
             ByteString.unsignedLexicographicalComparator();
 
     /**
-     * A read by one user. {@code token} identifies the user. The response to a linearizable read is
-     * kept as well, for later serializable ones.
+     * The key of the cache: a read by the user whom {@code token} identifies. The request is always
+     * marked as serializable, so that the response to a linearizable read also serves later
+     * serializable ones.
      */
     private record Question(String token, RangeRequest request) {
         static Question of(String token, RangeRequest request) {
             return new Question(token, request.toBuilder().setSerializable(true).build());
         }
 
-        boolean isOfOneKey() {
+        boolean readsOneKey() {
             return request.getRangeEnd().isEmpty();
         }
 
-        boolean isOfThePresent() {
+        boolean readsCurrentRevision() {
             return request.getRevision() == 0;
         }
     }
 
     private final ProxyMetrics metrics;
 
-    /** In the order of their last use. */
-    private final Map<Question, RangeResponse> responses = new LinkedHashMap<>(64, 0.75f, true);
+    /** The cached responses, the least recently used first. */
+    private final Map<Question, RangeResponse> responses =
+            new LinkedHashMap<>(64, 0.75f, /* accessOrder= */ true);
 
     /**
-     * What a write may make outdated: reads of single keys, by key, and reads of ranges. Reads at a
-     * given revision are in neither.
+     * The cached reads of single keys that a write can make outdated. That excludes reads at a
+     * given revision.
      */
-    private final Map<ByteString, Set<Question>> ofKeys = new HashMap<>();
+    private final Map<ByteString, Set<Question>> keyReadsByKey = new HashMap<>();
 
-    private final Set<Question> ofRanges = new HashSet<>();
+    /** The cached reads of ranges that a write can make outdated. */
+    private final Set<Question> rangeReads = new HashSet<>();
+
     private long bytes;
+
+    /** The highest revision of a write through this proxy. */
     private long writtenRevision;
+
+    /** The highest revision of a compaction through this proxy; -1 if there was none. */
     private long compactedRevision = -1;
 
     ResponseCache(ProxyMetrics metrics) {
@@ -97,7 +106,7 @@ final class ResponseCache {
         Question question = Question.of(token, request);
         boolean isOld =
                 request.getRevision() <= compactedRevision
-                        || (question.isOfThePresent()
+                        || (question.readsCurrentRevision()
                                 && response.getHeader().getRevision() < writtenRevision);
         if (isOld || response.getSerializedSize() > BYTES_MAX) {
             return;
@@ -105,11 +114,11 @@ final class ResponseCache {
         remove(question);
         responses.put(question, response);
         bytes += response.getSerializedSize();
-        if (question.isOfThePresent()) {
-            if (question.isOfOneKey()) {
-                ofKeys.computeIfAbsent(request.getKey(), _ -> new HashSet<>()).add(question);
+        if (question.readsCurrentRevision()) {
+            if (question.readsOneKey()) {
+                keyReadsByKey.computeIfAbsent(request.getKey(), _ -> new HashSet<>()).add(question);
             } else {
-                ofRanges.add(question);
+                rangeReads.add(question);
             }
         }
         metrics.cached().set(responses.size());
@@ -125,8 +134,8 @@ final class ResponseCache {
         }
         bytes -= response.getSerializedSize();
         metrics.cached().set(responses.size());
-        if (!ofRanges.remove(question)) {
-            ofKeys.computeIfPresent(
+        if (!rangeReads.remove(question)) {
+            keyReadsByKey.computeIfPresent(
                     question.request().getKey(),
                     (_, questions) -> {
                         questions.remove(question);
@@ -143,15 +152,16 @@ final class ResponseCache {
     synchronized void written(ByteString key, ByteString rangeEnd, long revision) {
         writtenRevision = Math.max(writtenRevision, revision);
         if (rangeEnd.isEmpty()) {
-            List.copyOf(ofKeys.getOrDefault(key, Set.of())).forEach(this::remove);
+            List.copyOf(keyReadsByKey.getOrDefault(key, Set.of())).forEach(this::remove);
         } else {
-            for (ByteString held : List.copyOf(ofKeys.keySet())) {
-                if (overlap(held, ByteString.EMPTY, key, rangeEnd)) {
-                    List.copyOf(ofKeys.getOrDefault(held, Set.of())).forEach(this::remove);
+            for (ByteString cachedKey : List.copyOf(keyReadsByKey.keySet())) {
+                if (overlap(cachedKey, ByteString.EMPTY, key, rangeEnd)) {
+                    List.copyOf(keyReadsByKey.getOrDefault(cachedKey, Set.of()))
+                            .forEach(this::remove);
                 }
             }
         }
-        for (Question question : List.copyOf(ofRanges)) {
+        for (Question question : List.copyOf(rangeReads)) {
             RangeRequest range = question.request();
             if (overlap(range.getKey(), range.getRangeEnd(), key, rangeEnd)) {
                 remove(question);
@@ -178,8 +188,8 @@ final class ResponseCache {
     /** Drops all responses, because users' permissions may have changed. */
     synchronized void clear() {
         responses.clear();
-        ofKeys.clear();
-        ofRanges.clear();
+        keyReadsByKey.clear();
+        rangeReads.clear();
         bytes = 0;
         metrics.cached().set(0);
     }

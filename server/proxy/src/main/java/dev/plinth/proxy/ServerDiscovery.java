@@ -37,7 +37,10 @@ final class ServerDiscovery {
         this.log = context.log();
     }
 
-    /** The flags for the search. */
+    /**
+     * Returns the flags for the discovery. {@code domainUsage} is the help text of {@code
+     * --discovery-srv}.
+     */
     static List<Flag> flags(String domainUsage) {
         return List.of(
                 Flag.text("discovery-srv", "", domainUsage),
@@ -50,8 +53,8 @@ final class ServerDiscovery {
      * Finds the servers. Returns an empty list if there is no {@code --discovery-srv}, or if no
      * server is usable.
      *
-     * @param authorities file with certificates of authorities; no server is usable if it cannot be
-     *     read. May be empty
+     * @param authorities path of the file with the trusted certificate authorities, or empty. If
+     *     its certificates cannot be read, no server passes the validation
      * @throws ToolFailure if DNS has no records
      */
     List<SrvClients.Server> find(ParsedFlags flags, String authorities) throws ToolFailure {
@@ -65,15 +68,15 @@ final class ServerDiscovery {
         } catch (DiscoveryException e) {
             throw context.failed(String.valueOf(e.getMessage()));
         }
-        tell("discovered cluster from SRV", domain, found);
+        logServers("discovered cluster from SRV", domain, found);
         if (flags.isOn("insecure-discovery")) {
             return found;
         }
-        tell("validating discovered SRV endpoints", domain, found);
+        logServers("validating discovered SRV endpoints", domain, found);
         List<String> refusals = new ArrayList<>();
         List<SrvClients.Server> usable = usable(found, authorities, refusals);
         if (refusals.isEmpty()) {
-            tell("using validated discovered SRV endpoints", domain, usable);
+            logServers("using validated discovered SRV endpoints", domain, usable);
         } else {
             log.warn(
                     "failed to validate discovered endpoints",
@@ -87,6 +90,10 @@ final class ServerDiscovery {
         return usable;
     }
 
+    /**
+     * Returns the servers that use TLS and accept a connection. Adds the reason for each rejection
+     * to {@code refusals}.
+     */
     private static List<SrvClients.Server> usable(
             List<SrvClients.Server> found, String authorities, List<String> refusals) {
         if (!authorities.isEmpty()) {
@@ -98,9 +105,12 @@ final class ServerDiscovery {
             }
         }
         List<SrvClients.Server> usable = new ArrayList<>();
-        // etcd does not follow the proxy variables for this check.
+        // etcd ignores variables such as HTTPS_PROXY for this check.
         Connector connector =
-                new Connector(RouteResolver.DIRECT, Sockets.ofSelector(DIAL_MILLIS), null);
+                new Connector(
+                        RouteResolver.DIRECT,
+                        Sockets.ofSelector(DIAL_MILLIS),
+                        /* onBypass= */ null);
         try (EventLoops loops = EventLoops.selector()) {
             for (SrvClients.Server server : found) {
                 if (!server.scheme().equals("https")) {
@@ -109,7 +119,8 @@ final class ServerDiscovery {
                 }
                 Endpoint address = new Remote(server.target()).endpoint();
                 Future<Channel> attempt =
-                        connector.connect(address, true, loops.group().next(), _ -> {});
+                        connector.connect(
+                                address, /* isSecure= */ true, loops.group().next(), _ -> {});
                 if (attempt.awaitUninterruptibly().isSuccess()) {
                     var _ = attempt.getNow().close();
                     usable.add(server);
@@ -123,7 +134,7 @@ final class ServerDiscovery {
         return usable;
     }
 
-    private void tell(String message, String domain, List<SrvClients.Server> servers) {
+    private void logServers(String message, String domain, List<SrvClients.Server> servers) {
         log.info(message, "srv-server", domain, "endpoints", urls(servers));
     }
 

@@ -15,29 +15,37 @@ final class SharedWatch {
     private final Set<ClientWatch> receivers = new LinkedHashSet<>();
     private @Nullable WatchUpstream upstream;
     private long id;
-    private long next;
 
-    /** Whether it has sent its history once, and so gets new events as they happen. */
+    /** The first revision whose events the cluster may still send. */
+    private long nextRevision;
+
+    /**
+     * Whether the watch has caught up with the store once, and so gets new events as they happen.
+     */
     private boolean isCurrent;
 
     private boolean isCreated;
 
-    private long createdAt;
+    private long createdAtRevision;
 
-    /** How many of the next responses to progress requests may be older than this watch. */
+    /**
+     * How many of the next progress responses may answer requests that were sent before this watch
+     * was requested.
+     */
     private int olderProgressResponses;
 
     /**
-     * @param interest the request to create it, without the start revision and the id
+     * @param interest a result of {@link #interestOf}
      */
     SharedWatch(WatchCreateRequest interest) {
         this.interest = interest;
     }
 
     /**
-     * The part of a request that must be equal for two watches to be shared. The proxy always wants
-     * to know the progress, and {@link ClientWatch} passes it on only to clients that want it, too.
-     * Previous values come in fragments, since a member may lack the memory for a whole revision.
+     * Returns the part of a request that must be equal for two watches to be shared. It always asks
+     * for progress notifications, which {@link ClientWatch} passes on only to clients that want
+     * them. If it asks for previous values, it also allows fragments, since a member may lack the
+     * memory for a whole revision.
      */
     static WatchCreateRequest interestOf(WatchCreateRequest request) {
         return request.toBuilder()
@@ -63,19 +71,22 @@ final class SharedWatch {
         olderProgressResponses = openProgressRequests;
     }
 
-    /** The member has created the watch at this revision of its store. */
+    /** Notes that the member has created the watch at this revision of its store. */
     void created(long storeRevision) {
         isCreated = true;
-        createdAt = storeRevision;
+        createdAtRevision = storeRevision;
     }
 
     /**
-     * Whether a response to a progress request also speaks for this watch. The member may have
-     * answered before it created the watch, so the response must not hide history that is still to
-     * come. Call this once for each response.
+     * Whether a response to a progress request also holds for this watch. It does not if the member
+     * may have sent it before it created the watch, because the watch may still have older events
+     * to come. This method counts such responses, so call it exactly once for each response.
      */
     boolean isCoveredByProgress(long storeRevision) {
-        if (isCreated && (isCurrent || olderProgressResponses == 0 || storeRevision > createdAt)) {
+        if (isCreated
+                && (isCurrent
+                        || olderProgressResponses == 0
+                        || storeRevision > createdAtRevision)) {
             return true;
         }
         olderProgressResponses = Math.max(0, olderProgressResponses - 1);
@@ -100,24 +111,24 @@ final class SharedWatch {
     }
 
     /**
-     * Moves the position forward.
+     * Notes how far the cluster has sent this watch's events.
      *
      * @param newNext the first revision whose events may follow
      * @param storeRevision the member's revision when it sent the response
      */
     void advance(long newNext, long storeRevision) {
-        next = Math.max(next, newNext);
-        isCurrent |= next > storeRevision;
+        nextRevision = Math.max(nextRevision, newNext);
+        isCurrent |= nextRevision > storeRevision;
     }
 
     /**
      * Whether the clients of a newer watch can move here without missing events, and without
-     * waiting until this watch has sent its history. A paced watch, which is read at the speed of
-     * its slow client, takes nobody.
+     * waiting until this watch has caught up. A paced watch, which is read at the speed of its one
+     * slow client, takes no other clients.
      */
     boolean canTake(SharedWatch newer) {
         return isCurrent
                 && !upstream().isPaced()
-                && newer.receivers.stream().allMatch(watch -> next <= watch.next());
+                && newer.receivers.stream().allMatch(watch -> nextRevision <= watch.next());
     }
 }

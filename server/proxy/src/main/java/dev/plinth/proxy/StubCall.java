@@ -28,8 +28,9 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Lets services that are written for grpc-java take the calls of our transport. They run on the
- * event loop, in a context with the call's deadline, and their metadata does not reach the client.
+ * Adapts a {@link Call} of Plinth's own transport to a {@link ServerCall}, so that services written
+ * for grpc-java can handle it. The services run on the event loop, in a context with the call's
+ * deadline. The metadata that they send does not reach the client.
  */
 final class StubCall<Q, A> extends ServerCall<Q, A> implements Call.Listener {
     private final Call call;
@@ -37,14 +38,17 @@ final class StubCall<Q, A> extends ServerCall<Q, A> implements Call.Listener {
     private final Context.CancellableContext context;
     private ServerCall.Listener<Q> listener = new ServerCall.Listener<>() {};
 
-    /** Whether the call has ended against the service's will, because a request was malformed. */
+    /**
+     * Whether this class has closed the call because a request was malformed. The service sees that
+     * as a cancellation.
+     */
     private volatile boolean isRefused;
 
     private StubCall(Call call, MethodDescriptor<Q, A> method) {
         this.call = call;
         this.method = method;
         long nanos = call.nanosLeft();
-        // A socket's event loop has timers.
+        // The cast is safe, because the loop is a Netty event loop, which can schedule tasks.
         this.context =
                 nanos == Long.MAX_VALUE
                         ? Context.ROOT.withCancellation()
@@ -54,6 +58,7 @@ final class StubCall<Q, A> extends ServerCall<Q, A> implements Call.Listener {
                                 (ScheduledExecutorService) call.loop());
     }
 
+    /** Returns the methods of the services, in the form in which the transport serves them. */
     static List<ServedMethod> methods(List<ServerServiceDefinition> services) {
         return services.stream()
                 .flatMap(service -> service.getMethods().stream())

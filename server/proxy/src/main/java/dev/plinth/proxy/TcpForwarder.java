@@ -25,7 +25,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * Forwards each connection to one of the servers, until either side closes it. A server that cannot
  * be reached gets no more connections until a later attempt succeeds. Like etcd's gateway, it
- * ignores the proxy variables.
+ * ignores variables such as {@code HTTP_PROXY}.
  *
  * <p>A client's connection and the one to its server share an event loop.
  */
@@ -43,7 +43,8 @@ final class TcpForwarder implements AutoCloseable {
     /**
      * @param listener already bound; closed with this object
      * @param retryDelay pause between attempts to reach failed servers
-     * @param dialTimeout after which a server that does not accept a connection counts as failed
+     * @param dialTimeout how long a server may take to accept a connection before it counts as
+     *     failed
      */
     TcpForwarder(
             ServerSocketChannel listener,
@@ -55,7 +56,7 @@ final class TcpForwarder implements AutoCloseable {
                 new Connector(
                         RouteResolver.DIRECT,
                         Sockets.ofSelector((int) dialTimeout.toMillis()),
-                        null);
+                        /* onBypass= */ null);
         this.listener = listener;
         this.remotes = remotes;
         this.retryDelay = retryDelay;
@@ -68,7 +69,7 @@ final class TcpForwarder implements AutoCloseable {
                 "ready to proxy client requests",
                 "endpoints",
                 remotes.all().stream().map(Remote::address).toList());
-        var _ = Thread.ofVirtual().name("gateway-retry").start(this::retryFailedForEver);
+        var _ = Thread.ofVirtual().name("gateway-retry").start(this::retryFailedUntilClosed);
         try {
             while (true) {
                 NioSocketChannel client = new NioSocketChannel(listener.accept());
@@ -96,16 +97,16 @@ final class TcpForwarder implements AutoCloseable {
                     client.config().setKeepAlive(true).setAutoRead(true);
                 };
         connector
-                .connect(remote.endpoint(), false, client.eventLoop(), link)
+                .connect(remote.endpoint(), /* isSecure= */ false, client.eventLoop(), link)
                 .addListener(attempt -> {
                     if (!attempt.isSuccess() && client.isOpen()) {
-                        failed("deactivated endpoint", remote, attempt.cause());
+                        deactivate("deactivated endpoint", remote, attempt.cause());
                         forward(client);
                     }
                 });
     }
 
-    private void failed(String message, Remote remote, Throwable cause) {
+    private void deactivate(String message, Remote remote, Throwable cause) {
         remote.setActive(false);
         log.warn(
                 message,
@@ -117,7 +118,10 @@ final class TcpForwarder implements AutoCloseable {
                 String.valueOf(cause.getMessage()));
     }
 
-    /** Copies in one direction. When it ends, both directions end, as in etcd. */
+    /**
+     * Copies what its channel receives to the other channel. When its channel closes, it closes the
+     * other one too, as etcd does.
+     */
     private static final class Copier extends ChannelInboundHandlerAdapter {
         private final Channel other;
 
@@ -151,7 +155,7 @@ final class TcpForwarder implements AutoCloseable {
         }
     }
 
-    private void retryFailedForEver() {
+    private void retryFailedUntilClosed() {
         try {
             while (!closed.await(retryDelay.toNanos(), TimeUnit.NANOSECONDS)) {
                 retryFailed();
@@ -175,14 +179,14 @@ final class TcpForwarder implements AutoCloseable {
     private void retry(Remote remote) {
         Future<Channel> attempt =
                 connector
-                        .connect(remote.endpoint(), false, loops.next(), _ -> {})
+                        .connect(remote.endpoint(), /* isSecure= */ false, loops.next(), _ -> {})
                         .awaitUninterruptibly();
         if (attempt.isSuccess()) {
             var _ = attempt.getNow().close();
             remote.setActive(true);
             log.info("activated", "address", remote.address());
         } else {
-            failed(
+            deactivate(
                     "failed to activate endpoint (stay inactive for another interval)",
                     remote,
                     attempt.cause());

@@ -20,28 +20,30 @@ import org.jspecify.annotations.Nullable;
  * Makes the proxy's calls to members behave like those of etcd's client. They wait while no member
  * can be reached, and a message that is too large gets Go's error, which clients look for.
  *
- * @param sendBytesMax most bytes of a request about keys; etcd limits no others
+ * @param sendBytesMax the size limit for requests to the KV and Watch services; etcd limits no
+ *     other requests
  */
 record UpstreamCalls(int sendBytesMax) implements ClientInterceptor {
-    private static final Pattern NOT_RECEIVED =
+    private static final Pattern RESPONSE_TOO_LARGE =
             Pattern.compile("gRPC message exceeds maximum size (\\d+): (\\d+)");
 
     @Override
     public <Q, A> ClientCall<Q, A> interceptCall(
             MethodDescriptor<Q, A> method, CallOptions options, Channel next) {
-        // Watches and renewals open their streams again by themselves.
-        boolean waits = method.getType().clientSendsOneMessage();
+        // Only calls with a single request get the option here. Watches and renewals set it
+        // themselves.
+        boolean waitsForReady = method.getType().clientSendsOneMessage();
         boolean isLimited =
                 KVGrpc.SERVICE_NAME.equals(method.getServiceName())
                         || WatchGrpc.SERVICE_NAME.equals(method.getServiceName());
         return new Limited<>(
-                next.newCall(method, waits ? options.withWaitForReady() : options),
+                next.newCall(method, waitsForReady ? options.withWaitForReady() : options),
                 isLimited ? sendBytesMax : Integer.MAX_VALUE);
     }
 
     /**
-     * A call that refuses requests above a size. gRPC has such a limit too. But if a message breaks
-     * it while its call waits for a connection, the whole channel fails for good.
+     * A call that refuses requests above a size. gRPC has such a limit too. But if a message
+     * exceeds that limit while its call waits for a connection, the whole channel fails for good.
      */
     private static final class Limited<Q, A> extends SimpleForwardingClientCall<Q, A> {
         private final int bytesMax;
@@ -59,7 +61,7 @@ record UpstreamCalls(int sendBytesMax) implements ClientInterceptor {
                         @Override
                         public void onClose(Status status, Metadata trailers) {
                             Status own = refusal;
-                            super.onClose(own == null ? inGosWords(status) : own, trailers);
+                            super.onClose(own == null ? withGoText(status) : own, trailers);
                         }
                     },
                     headers);
@@ -94,19 +96,19 @@ record UpstreamCalls(int sendBytesMax) implements ClientInterceptor {
     }
 
     /**
-     * Gives the error for a response that is too large the text of Go's gRPC. gRPC may report a
-     * refused message as the cause of a cancellation.
+     * If the status says that a response was too large, returns it with the text of Go's gRPC.
+     * Otherwise returns it unchanged. grpc-java may report that error as the cause of a
+     * cancellation.
      */
-    private static Status inGosWords(Status status) {
+    private static Status withGoText(Status status) {
         Status inner = status.getCause() == null ? status : Status.fromThrowable(status.getCause());
         if (inner.getCode() != Status.Code.RESOURCE_EXHAUSTED) {
             return status;
         }
-        Matcher notReceived = NOT_RECEIVED.matcher(String.valueOf(inner.getDescription()));
-        return notReceived.matches()
+        Matcher tooLarge = RESPONSE_TOO_LARGE.matcher(String.valueOf(inner.getDescription()));
+        return tooLarge.matches()
                 ? Status.RESOURCE_EXHAUSTED.withDescription(
-                        notReceived.replaceFirst(
-                                "grpc: received message larger than max ($2 vs. $1)"))
+                        tooLarge.replaceFirst("grpc: received message larger than max ($2 vs. $1)"))
                 : status;
     }
 }

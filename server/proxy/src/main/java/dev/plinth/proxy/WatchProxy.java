@@ -34,11 +34,21 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     /** A client is too slow if more bytes than this wait for it. */
     private static final int WAITING_BYTES_MAX = 4 << 20;
 
-    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
+    /** The base of the pause before watches resume. It doubles with each broken stream. */
+    private static final long RETRY_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
+
     private static final int PAUSE_DOUBLINGS_MAX = 6;
+
+    /**
+     * The watch id of a response that belongs to no single watch: a refusal, or the response to a
+     * progress request.
+     */
     private static final long NO_ID = -1;
 
-    /** Watches in the same group can share a watch of the cluster. */
+    /**
+     * Watches with an equal group can share a watch of the cluster. {@code interest} is their
+     * request without its id and start revision.
+     */
     private record Group(WatchCreateRequest interest, boolean requiresLeader) {
         static Group of(SharedWatch watch) {
             return new Group(watch.interest(), watch.upstream().caller().requiresLeader());
@@ -49,13 +59,19 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private final KeyNamespace keys;
     private final ProxyMetrics metrics;
     private final TaskScheduler scheduler;
+
+    /**
+     * The stream to the cluster for each identity. The paced streams, which each serve one slow
+     * client at its speed, are not in this map.
+     */
     private final Map<ClientIdentity, WatchUpstream> upstreams = new HashMap<>();
+
     private final Map<Group, Set<SharedWatch>> groups = new HashMap<>();
 
     /** The newest header from the cluster, for responses that the proxy itself creates. */
-    private ResponseHeader latest = ResponseHeader.getDefaultInstance();
+    private ResponseHeader latestHeader = ResponseHeader.getDefaultInstance();
 
-    /** Streams that broke since the last response. */
+    /** The number of streams to the cluster that broke since the last response. */
     private int failures;
 
     WatchProxy(Channel cluster, KeyNamespace keys, ProxyMetrics metrics, TaskScheduler scheduler) {
@@ -134,7 +150,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         if (id == NO_ID) {
             stream.send(
                     WatchResponse.newBuilder()
-                            .setHeader(latest)
+                            .setHeader(latestHeader)
                             .setWatchId(NO_ID)
                             .setCreated(true)
                             .setCanceled(true)
@@ -150,6 +166,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
 
     private void cancel(ClientWatch watch) {
         if (!watch.isAnnounced()) {
+            // The cluster has not created the watch yet. onCreated() will cancel it.
             watch.abandon();
             return;
         }
@@ -157,7 +174,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         watch.stream()
                 .send(
                         WatchResponse.newBuilder()
-                                .setHeader(latest)
+                                .setHeader(latestHeader)
                                 .setWatchId(watch.id())
                                 .setCanceled(true)
                                 .build());
@@ -172,7 +189,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
 
     private WatchUpstream upstream(ClientIdentity caller) {
         return upstreams.computeIfAbsent(
-                caller, _ -> new WatchUpstream(cluster, caller, false, keys, this));
+                caller, _ -> new WatchUpstream(cluster, caller, /* isPaced= */ false, keys, this));
     }
 
     /** Starts a separate watch of the cluster for a client's watch. */
@@ -223,18 +240,22 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     private void leaveGroup(SharedWatch watch) {
         groups.computeIfPresent(
                 Group.of(watch),
-                (_, members) -> {
-                    members.remove(watch);
-                    return members.isEmpty() ? null : members;
+                (_, group) -> {
+                    group.remove(watch);
+                    return group.isEmpty() ? null : group;
                 });
     }
 
-    /** Moves the clients of a watch to an older one, if they neither miss nor repeat changes. */
+    /**
+     * Adds a watch to its group. Then moves its clients to an older watch of the group and closes
+     * it, if they neither miss nor repeat changes there.
+     */
     private void merge(SharedWatch watch) {
-        Set<SharedWatch> members =
+        Set<SharedWatch> group =
                 groups.computeIfAbsent(Group.of(watch), _ -> new LinkedHashSet<>());
-        members.add(watch);
-        for (SharedWatch older : members) {
+        group.add(watch);
+        for (SharedWatch older : group) {
+            // The set is in the order of joining, so the remaining watches are newer.
             if (older == watch) {
                 return;
             }
@@ -244,6 +265,8 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
                     repeatProgressRequest(receiver);
                 }
                 watch.receivers().clear();
+                // The metric counts all receivers of a watch but the first, so it has counted the
+                // others already.
                 metrics.coalescedWatches().add(1);
                 close(watch);
                 return;
@@ -256,8 +279,8 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     @Override
     public synchronized void onResponse(WatchUpstream upstream, WatchResponse response) {
         failures = 0;
-        if (response.getHeader().getRevision() >= latest.getRevision()) {
-            latest = response.getHeader();
+        if (response.getHeader().getRevision() >= latestHeader.getRevision()) {
+            latestHeader = response.getHeader();
         }
         if (response.getCreated()) {
             SharedWatch watch = upstream.nextCreated();
@@ -318,11 +341,16 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
                 if (watch.upstream().isPaced() || receiver.stream().isReady()) {
                     receiver.deliver(response, next);
                 } else {
+                    // The client is too slow, so it gets a stream of its own.
                     detach(receiver);
                     watchAlone(
                             receiver,
                             new WatchUpstream(
-                                    cluster, receiver.stream().caller(), true, keys, this));
+                                    cluster,
+                                    receiver.stream().caller(),
+                                    /* isPaced= */ true,
+                                    keys,
+                                    this));
                 }
             }
         }
@@ -332,8 +360,8 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     }
 
     /**
-     * The cluster has responded to a progress request. The response may be older than some watches.
-     * If a client waits for the progress of one of these, the proxy asks again.
+     * Handles the cluster's response to a progress request. The response may be older than some
+     * watches. If a client waits for the progress of one of these, the proxy asks again.
      */
     private static void onProgress(WatchUpstream upstream, ResponseHeader header) {
         upstream.progressReceived();
@@ -352,7 +380,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         }
     }
 
-    /** The cluster has sent all events up to the header's revision. */
+    /** Notes that the cluster has sent all events of a watch up to the header's revision. */
     private static void progressed(SharedWatch watch, ResponseHeader header) {
         watch.advance(header.getRevision() + 1, header.getRevision());
         for (ClientWatch receiver : watch.receivers()) {
@@ -361,14 +389,18 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
         }
     }
 
-    /** The cluster has rejected or cancelled a watch. Passes the reason on to the clients. */
+    /**
+     * Removes a watch that the cluster has rejected or cancelled, and passes the reason on to the
+     * clients.
+     */
     private void onCancelled(SharedWatch watch, WatchResponse response) {
         WatchUpstream upstream = watch.upstream();
         leaveGroup(watch);
         if (response.getCompactRevision() == 0) {
             upstream.forget(watch);
         } else {
-            // The member keeps such a watch, and would not respond to progress requests any more.
+            // The member keeps a compacted watch until it is cancelled, and would not respond to
+            // progress requests meanwhile.
             upstream.close(watch);
         }
         metrics.coalescedWatches().add(1 - watch.receivers().size());
@@ -394,7 +426,7 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
     @Override
     public void onClose(WatchUpstream upstream, Status status) {
         // gRPC may call this while a stream is being created, when the maps must not change.
-        scheduler.schedule(0, () -> onBroken(upstream, status));
+        scheduler.schedule(/* delayNanos= */ 0, () -> onBroken(upstream, status));
     }
 
     private synchronized void onBroken(WatchUpstream upstream, Status status) {
@@ -404,7 +436,8 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
             return;
         }
         boolean canRetry = canRetry(status);
-        long pause = failures == 0 ? 0 : PAUSE_NANOS << Math.min(failures, PAUSE_DOUBLINGS_MAX);
+        long pause =
+                failures == 0 ? 0 : RETRY_PAUSE_NANOS << Math.min(failures, PAUSE_DOUBLINGS_MAX);
         failures++;
         for (SharedWatch watch : remaining) {
             leaveGroup(watch);
@@ -417,15 +450,15 @@ final class WatchProxy extends WatchGrpc.WatchImplBase implements WatchUpstream.
                 if (canRetry || !stream.caller().equals(upstream.caller())) {
                     scheduler.schedule(pause, () -> resume(receiver));
                 } else {
-                    scheduler.schedule(0, () -> end(stream, status));
+                    scheduler.schedule(/* delayNanos= */ 0, () -> end(stream, status));
                 }
             }
         }
     }
 
     /**
-     * Whether to continue on another stream. Clients that require a leader get the error if there
-     * is none, as from a member.
+     * Whether to continue on another stream. If the member has no leader, clients that require one
+     * get that error, as they would without the proxy.
      */
     private static boolean canRetry(Status status) {
         return (status.getCode() == Status.Code.UNAVAILABLE

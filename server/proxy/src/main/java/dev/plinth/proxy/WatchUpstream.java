@@ -22,8 +22,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A stream of watches from the proxy to the cluster. It carries all watches of one caller, or a
- * single watch of a slow client, which is only read as fast as the client accepts events.
+ * A stream of watches from the proxy to the cluster. It carries all watches of one caller. Or it is
+ * <em>paced</em>: it carries a single watch of a slow client, and is only read as fast as the
+ * client accepts events.
  *
  * <p>Call its methods only with the lock of {@link WatchProxy}. The callbacks of {@link Owner} come
  * without it.
@@ -45,12 +46,18 @@ final class WatchUpstream {
     /** The watches that the cluster has not created yet, in the order of the requests. */
     private final Deque<SharedWatch> pending = new ArrayDeque<>();
 
-    /** Events from fragments, whose revision may go on. Only for the call's listener. */
+    /**
+     * Events from fragments whose revision may continue in the next fragment. Only the call's
+     * listener uses this list.
+     */
     private final List<Event> unfinished = new ArrayList<>();
 
     private long lastId;
 
-    /** Requests without a response so far. The member never responds to some of them. */
+    /**
+     * The number of progress requests without a response so far. The member never responds to some
+     * of them.
+     */
     private int openProgressRequests;
 
     private boolean isEnded;
@@ -98,8 +105,10 @@ final class WatchUpstream {
     }
 
     /**
-     * Joins fragments, because a client's position is a revision. No other events come between the
-     * fragments of a response. Returns null if no revision is complete yet.
+     * Returns a response with only whole revisions, and keeps the remaining events in {@link
+     * #unfinished}. A client's watch only remembers the next revision that it needs, so it could
+     * not resume in the middle of one. No other events come between the fragments of a response.
+     * Returns null if no revision is complete yet.
      */
     private @Nullable WatchResponse wholeRevisions(WatchResponse response) {
         if (response.getEventsCount() == 0) {
@@ -154,7 +163,10 @@ final class WatchUpstream {
         call.sendMessage(keys.in(WatchRequest.newBuilder().setCreateRequest(request).build()));
     }
 
-    /** Returns the watch whose creation the cluster has just confirmed. It responds in order. */
+    /**
+     * Returns the watch whose creation the cluster has just confirmed, and removes it from the
+     * pending ones. The cluster responds in the order of the requests.
+     */
     @Nullable SharedWatch nextCreated() {
         return pending.poll();
     }

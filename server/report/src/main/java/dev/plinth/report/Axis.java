@@ -6,34 +6,51 @@ import java.util.function.DoubleFunction;
 import java.util.stream.DoubleStream;
 
 /**
- * Maps values to positions in an {@link Svg}: percentages across, pixels upwards.
+ * Maps values to positions in an {@link Svg}. Positions are percentages on a horizontal axis, and
+ * pixels on a vertical one.
  *
- * @param from position of {@code low}
- * @param to position of {@code high}
+ * @param low the lowest value on the axis
+ * @param high the highest value on the axis
+ * @param from the position of {@code low}
+ * @param to the position of {@code high}
  */
 public record Axis(double low, double high, boolean isLogarithmic, double from, double to) {
     /** Minimum distance of labels, in percent. Closer ones would overlap on a phone. */
     private static final double LABEL_DISTANCE = 12.5;
 
-    /** Allows for the rounding errors of fractions. */
+    /** A factor that makes comparisons tolerate the rounding errors of fractions. */
     private static final double SLACK = 1 + 1e-9;
 
+    /** The ticks of a logarithmic axis are at these multiples of each power of ten. */
     private static final double[] STEPS = {1, 2, 5};
 
-    /** An axis across the image. One percent stays free on each side. */
+    /** Creates a linear axis across the whole image. One percent stays free on each side. */
     public static Axis linear(double low, double high) {
-        return new Axis(low, high > low ? high : low + 1, false, 1, 99);
+        return new Axis(
+                low,
+                high > low ? high : low + 1,
+                /* isLogarithmic= */ false,
+                /* from= */ 1,
+                /* to= */ 99);
     }
 
-    /** A linear axis from zero to a tick that is not below {@code high}. */
+    /** Creates a linear axis from zero to the first tick that is not below {@code high}. */
     public static Axis fromZero(double high) {
         Axis exact = linear(0, high);
         return linear(0, Math.ceil(exact.high / exact.step() / SLACK) * exact.step());
     }
 
-    /** An axis that includes two positive values and ends at 1, 2 or 5 times a power of ten. */
+    /**
+     * Creates a logarithmic axis that includes the positive values {@code low} and {@code high}.
+     * Both of its ends are at 1, 2 or 5 times a power of ten.
+     */
     public static Axis logarithmic(double low, double high) {
-        return new Axis(roundDown(low), roundUp(Math.max(2 * low, high)), true, 1, 99);
+        return new Axis(
+                roundDown(low),
+                roundUp(Math.max(2 * low, high)),
+                /* isLogarithmic= */ true,
+                /* from= */ 1,
+                /* to= */ 99);
     }
 
     /** Returns an axis for the same values that is drawn from {@code first} to {@code last}. */
@@ -55,6 +72,10 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
         return roundNumbers(value).filter(each -> each * SLACK >= value).min().orElse(value);
     }
 
+    /**
+     * Returns the distance between the ticks of a linear axis: a round number that divides the axis
+     * into at most seven parts.
+     */
     private double step() {
         return roundUp((high - low) / 7);
     }
@@ -72,7 +93,10 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
         return from + (to - from) * share(value);
     }
 
-    /** Round values. A long logarithmic axis has only powers of ten. */
+    /**
+     * Returns the round values at which the axis has grid lines. A logarithmic axis whose ends
+     * differ by more than a factor of 150 has them only at powers of ten.
+     */
     public List<Double> ticks() {
         List<Double> ticks = new ArrayList<>();
         if (isLogarithmic) {
@@ -95,13 +119,13 @@ public record Axis(double low, double high, boolean isLogarithmic, double from, 
 
     /** Draws a horizontal axis: a vertical line at each tick, with labels below. */
     public void drawAcross(Svg svg, int top, int bottom, DoubleFunction<String> label) {
-        double last = -LABEL_DISTANCE;
+        double lastLabelX = -LABEL_DISTANCE;
         for (double tick : ticks()) {
             double x = at(tick);
             svg.line(x, top, x, bottom, "grid");
-            if (x - last >= LABEL_DISTANCE) {
+            if (x - lastLabelX >= LABEL_DISTANCE) {
                 svg.label(x, bottom + 16, label.apply(tick));
-                last = x;
+                lastLabelX = x;
             }
         }
     }

@@ -1,9 +1,10 @@
 package dev.plinth.report;
 
 /**
- * A self-contained HTML page that follows the reader's light or dark theme. A shape in an {@link
- * Svg} gets the class {@code fill} or {@code stroke}, and one that sets {@code --colour}, such as
- * {@code colour0} to {@code colour3}.
+ * Creates self-contained HTML pages that follow the reader's light or dark theme.
+ *
+ * <p>A shape in an {@link Svg} needs two CSS classes: {@code fill} or {@code stroke}, and a class
+ * that sets the variable {@code --colour}, such as {@code colour0} to {@code colour3}.
  */
 public final class HtmlPage {
     private static final String STYLE =
@@ -77,12 +78,18 @@ public final class HtmlPage {
                 .formatted(escape(title), STYLE + style, body);
     }
 
-    /** A figure with its label below, for a {@code div} of the class {@code tiles}. */
+    /**
+     * Returns the HTML for a figure with its label below, to be placed in a {@code div} of the
+     * class {@code tiles}.
+     */
     public static String tile(String figure, String label) {
         return "<div><b>" + escape(figure) + "</b>" + escape(label) + "</div>\n";
     }
 
-    /** An entry for a {@code div} of the class {@code legend}. */
+    /**
+     * Returns the HTML for one entry of a legend, to be placed in a {@code div} of the class {@code
+     * legend}. {@code colour} is a CSS class such as "colour0".
+     */
     public static String legend(String colour, String name) {
         return "<span><i class=\"" + colour + "\"></i>" + escape(name) + "</span>";
     }

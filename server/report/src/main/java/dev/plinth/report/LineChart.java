@@ -7,13 +7,17 @@ import java.util.function.DoubleFunction;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
-/** A line chart with its title and legend, for a page of {@link HtmlPage}. */
+/** Draws a line chart with its title and legend, as HTML for the body of an {@link HtmlPage}. */
 public final class LineChart {
+    // Vertical positions, in pixels from the top of the image.
     private static final int TOP = 14;
     private static final int BOTTOM = 200;
     private static final int HEIGHT = 226;
 
-    /** Start of the lines in percent, to the right of the labels even on a phone. */
+    /**
+     * Where the lines start, in percent of the width. That leaves room for the labels even on a
+     * phone.
+     */
     private static final double LEFT = 13;
 
     /**
@@ -47,11 +51,12 @@ public final class LineChart {
     /** Draws lines on a logarithmic scale. {@code label} formats the values on that scale. */
     public static String logarithmic(
             String title, List<Mark> marks, List<Line> lines, DoubleFunction<String> label) {
+        // A logarithmic scale has no zero, so values below 0.0001 count as 0.0001.
         DoubleSummaryStatistics y = bounds(lines, point -> Math.max(point.y(), 1e-4));
         return draw(title, marks, lines, Axis.logarithmic(y.getMin() * 0.9, y.getMax()), label);
     }
 
-    /** A label with as many decimals as it needs, up to four. */
+    /** Formats a number with as many decimals as it needs, up to four. */
     public static String number(double value) {
         return String.format(Locale.ROOT, "%,.4f", value).replaceAll("\\.?0{1,4}$", "");
     }
@@ -84,7 +89,7 @@ public final class LineChart {
                             svg.dot(
                                     x.at(dot.x()),
                                     y.at(dot.y()),
-                                    1.8,
+                                    /* radius= */ 1.8,
                                     "soft fill " + line.colour()));
             for (int i = 1; i < line.points().size(); i++) {
                 Point a = line.points().get(i - 1);

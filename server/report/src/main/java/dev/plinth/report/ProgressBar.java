@@ -29,7 +29,10 @@ public final class ProgressBar implements AutoCloseable {
     private final LongSupplier nanoClock;
     private final Style style;
     private final long startNanos;
+
+    /** The earliest time at which the progress is shown again. */
     private long nextNanos;
+
     private boolean drawn;
 
     /**

@@ -43,7 +43,10 @@ public final class Svg {
                 "<circle class=\"%s\" cx=\"%.2f%%\" cy=\"%.1f\" r=\"%.1f\"/>", style, x, y, radius);
     }
 
-    /** Adds text. The anchor is start, middle or end. */
+    /**
+     * Adds the text {@code plain}. {@code anchor} says which part of it is at {@code x}: "start",
+     * "middle" or "end".
+     */
     public Svg letters(double x, double y, String anchor, String style, String plain) {
         return add(
                 "<text class=\"%s\" x=\"%.2f%%\" y=\"%.1f\" text-anchor=\"%s\">%s</text>",

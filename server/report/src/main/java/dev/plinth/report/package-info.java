@@ -1,6 +1,6 @@
 /**
- * What the measuring commands show: HTML pages with SVG charts, and progress bars. Each page is a
- * single file and needs no library.
+ * HTML pages with SVG charts, and progress bars, for the commands that measure performance. Each
+ * page is a single file and needs no library.
  */
 @NullMarked
 package dev.plinth.report;

@@ -19,7 +19,10 @@ public interface Controls {
     /** Writes an entry that changes nothing. Completes when this member has applied it. */
     CompletionStage<Void> probe();
 
-    /** The other groups on the members, such as keyspaces. */
+    /**
+     * Returns the keyspaces' raft groups, which can refuse a step that would cost them their
+     * quorum.
+     */
     DependentGroups dependents();
 
     /** Carries out a step, and completes with a description of the result for the log. */

@@ -9,14 +9,17 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The agent that runs the autopilot's maintenance tasks and the scrub for one replica of a
- * keyspace. It has a {@link Steward} of the keyspace's own group, so {@code Safety} judges that
- * group. It asks for turns only while it is at work; otherwise, {@link #doWork} must be called with
- * the replica's timers.
+ * The agent that runs the autopilot's maintenance tasks and the scrub, which reads all files to
+ * find damage, for one replica of a keyspace. It has a {@link Steward} of the keyspace's own group,
+ * so {@code Safety} judges that group. It asks for turns only while it is at work; otherwise,
+ * {@link #doWork} must be called with the replica's timers.
  */
 public final class KeyspaceSteward implements Agent {
-    /** How soon the steward of a busy keyspace learns of damage, whatever the autopilot's pace. */
-    private static final long LOOK_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
+    /**
+     * The longest time between two turns in a busy keyspace, so that the steward learns of damage
+     * soon even if the autopilot's interval is long.
+     */
+    private static final long TURN_INTERVAL_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
     private final StewardAssembly.Components components;
     private final List<BackoffReconciler> reconcilers;
@@ -40,12 +43,14 @@ public final class KeyspaceSteward implements Agent {
         Scrub scrub = components.scrub();
         if (scrub != null) {
             replica.opened().parts().onClose("scrub's files", scrub);
+            // The replica keeps serving after it has met a damaged page, until this steward
+            // restarts it.
             keyspace.leaveRepairToExtension();
         }
         if (components.steward().hasReconcilers()) {
             Runnable waker = replica.run(this);
             components.steward().wakeWith(waker);
-            keyspace.every(Math.min(intervalNanos, LOOK_NANOS_MAX), waker);
+            keyspace.every(Math.min(intervalNanos, TURN_INTERVAL_NANOS_MAX), waker);
         }
     }
 

@@ -9,9 +9,12 @@ import java.util.Arrays;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** Names the prefixes that take the most space, for one line of the log. */
+/** Names the key prefixes that take the most space, for one line of the log. */
 final class LargestPrefixes {
-    /** In Kubernetes, this is a kind of object in a namespace. */
+    /**
+     * How many levels of a key make up a prefix. In Kubernetes, three levels name one kind of
+     * object in one namespace, such as {@code /registry/pods/default/}.
+     */
     private static final int DEPTH = 3;
 
     private static final int COUNT = 5;
@@ -19,7 +22,7 @@ final class LargestPrefixes {
 
     private LargestPrefixes() {}
 
-    /** Reads the whole database. */
+    /** Returns the largest prefixes and their sizes as text. This reads the whole database. */
     static String of(KeyValueStore store) {
         return store.usage(new PrefixLevels(new byte[0], DEPTH), COUNT).largest().stream()
                 .map(LargestPrefixes::text)

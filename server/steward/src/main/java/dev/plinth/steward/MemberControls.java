@@ -34,12 +34,15 @@ import java.util.stream.Collectors;
 
 /** Implements the steward's {@link Controls} with the parts of a running member or replica. */
 final class MemberControls implements Controls {
-    /** A routine defragmentation gives way to clients in the first quarter of this time. */
+    /**
+     * The time that a routine defragmentation of the main store is given. It slows down for
+     * clients' writes during the first quarter of this time, and then goes at full speed.
+     */
     private static final long PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(40);
 
     /**
-     * The same for a keyspace. It is shorter, because the other stores of the member wait
-     * meanwhile.
+     * The time that a routine defragmentation of a keyspace is given. It is shorter, because the
+     * maintenance of the member's other stores waits meanwhile.
      */
     private static final long KEYSPACE_PATIENCE_NANOS = TimeUnit.MINUTES.toNanos(4);
 
@@ -49,7 +52,10 @@ final class MemberControls implements Controls {
     private final FoundDamage damage;
     private final Histogram syncSeconds;
     private final BooleanSupplier isMainPaused;
+
+    /** Completes when the compaction at {@link #compactingRevision} has finished deleting. */
     private CompletableFuture<Void> compaction = CompletableFuture.completedFuture(null);
+
     private long compactingRevision;
     private long compactedRevision;
 
@@ -124,7 +130,7 @@ final class MemberControls implements Controls {
                 host.transport().removedIds(),
                 config.cluster().learnersMax(),
                 flags,
-                null);
+                /* pilot= */ null);
     }
 
     /** Returns the revision of the latest compaction that is known to have finished deleting. */
@@ -179,7 +185,9 @@ final class MemberControls implements Controls {
         ClusterCalls cluster = host.cluster();
         return switch (step) {
             case Step.AddLearner(long id, List<String> urls) ->
-                    (id == 0 ? cluster.add(urls, true) : cluster.addLearner(id, urls))
+                    (id == 0
+                                    ? cluster.add(urls, /* isLearner= */ true)
+                                    : cluster.addLearner(id, urls))
                             .thenApply(_ -> "");
             case Step.Promote(ClusterMember learner) when learner.id() == member.memberId() ->
                     cluster.promoteSelf().thenApply(_ -> "this member is a voter");
@@ -191,6 +199,7 @@ final class MemberControls implements Controls {
                 host.startAgain(/* isRepair= */ true);
                 yield CompletableFuture.completedStage("");
             }
+            // A stop is only a permission: the code that has received the signal ends the member.
             case Step.Stop _, Step.Wait _ -> CompletableFuture.completedStage("");
             case Step.Defragment(boolean isUrgent) ->
                     CompletableFuture.supplyAsync(() -> defragment(isUrgent), host.computations());

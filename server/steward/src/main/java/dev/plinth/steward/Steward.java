@@ -49,9 +49,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>In both surveys, the {@link DependentGroups}, which are the keyspaces, must agree as well.
  *
- * <p>There is one exception. A {@link Step.Change} only waits for other changes, and not for a
- * maintenance task that has begun. A defragmentation may take longer than a deleted pod lives, and
- * its member keeps voting.
+ * <p>There is one exception to "one at a time". A {@link Step.Change} only waits for other changes,
+ * and not for a maintenance task that has begun. A defragmentation may take longer than a deleted
+ * pod lives, and its member keeps voting.
  */
 public final class Steward implements Agent {
     /**
@@ -60,22 +60,28 @@ public final class Steward implements Agent {
      */
     private static final long SURVEY_AGE_NANOS_MAX = 3 * Reports.TIMEOUT_NANOS;
 
+    /**
+     * After an obstacle in its second survey, a steward pauses for twice this time per {@link
+     * #rank}.
+     */
     private static final long YIELD_NANOS = 250_000_000L;
 
-    /** How long a leader that cannot stay waits for a report. */
+    /** How long {@link #fitToLead} waits for a report. */
     private static final long HASTE_NANOS = 250_000_000L;
 
-    /** For how many election timeouts the members may store a probe. */
+    /** How many election timeouts the members get to store a probe. */
     private static final int PROBE_ELECTIONS = 2;
 
     /**
      * The steward's times.
      *
      * @param turnNanos the longest time between two turns
-     * @param changeNanos after which a change counts as failed
+     * @param electionNanos the election timeout
+     * @param changeNanos the time after which a change counts as failed
      */
     public record Times(long turnNanos, long electionNanos, long changeNanos) {}
 
+    /** A step that has begun at the time {@code since}, and whose end {@code result} reports. */
     private record Taken(Step step, long since, CompletableFuture<String> result) {}
 
     private final Controls controls;
@@ -85,8 +91,8 @@ public final class Steward implements Agent {
     private final long startNanos;
 
     /**
-     * The reconcilers in the order in which they get a survey: the one that had the last comes
-     * last.
+     * The reconcilers in the order in which they get a survey: the one that had the latest survey
+     * is at the end.
      */
     private final List<Reconciler> reconcilers;
 
@@ -98,11 +104,18 @@ public final class Steward implements Agent {
 
     private volatile Runnable waker = () -> {};
 
-    /** The step that the others are told about, from before the second survey until its end. */
+    /**
+     * The step for which this steward reports itself as busy. It is set before the second survey,
+     * and cleared when the step is given up, a change ends, or a maintenance task begins.
+     */
     private volatile @Nullable Step claim;
 
-    private volatile boolean hasTask;
+    /** Whether a maintenance task is running, which is any step but a {@link Step.Change}. */
+    private volatile boolean isTaskRunning;
+
     private volatile boolean isStopping;
+
+    /** The change of members or leader that is under way; null if there is none. */
     private @Nullable Taken change;
 
     /** The probe for the current {@link #claim}; null if the cluster has no other member. */
@@ -117,7 +130,14 @@ public final class Steward implements Agent {
     private boolean isSurveying;
     private long surveyAt;
     private long sampleAt;
+
+    /** The commit index at the last sample. One is taken every half election timeout. */
     private long sampledIndex;
+
+    /**
+     * The sample before {@link #sampledIndex}. Without a probe, a member counts if it has stored
+     * this index.
+     */
     private long recentIndex;
 
     /** Creates a steward, which does nothing until its first turn. */
@@ -155,19 +175,26 @@ public final class Steward implements Agent {
 
     /**
      * Finds the voters to which {@link Safety} would let this member hand its leadership. This is
-     * for a leader that cannot stay, so it needs neither a turn of this steward nor a quorum. The
-     * caller compares the logs. Any thread.
+     * for a leader that cannot stay, so it needs neither a turn of this steward nor a quorum. It
+     * does not check how far the voters have stored the log, because the caller does that. Any
+     * thread.
      */
     public CompletionStage<Set<Long>> fitToLead() {
         LocalState here = controls.look();
         List<ClusterMember> voters =
                 here.otherVoters().stream()
-                        .filter(voter -> here.isConnectedFor(voter.id(), 0))
+                        .filter(voter -> here.isConnectedFor(voter.id(), /* nanos= */ 0))
                         .toList();
         return Reports.ask(
                         (url, route, body, _) -> peers.send(url, route, body, HASTE_NANOS),
                         voters.stream().flatMap(voter -> voter.peerUrls().stream()).toList())
-                .thenApply(reports -> new Safety(new Survey(here, true, 0, reports)))
+                .thenApply(reports ->
+                        new Safety(
+                                new Survey(
+                                        here,
+                                        /* hasQuorum= */ true,
+                                        /* recentIndex= */ 0,
+                                        reports)))
                 .thenApply(safety ->
                         voters.stream()
                                 .filter(voter -> safety.allows(new Step.HandOver(voter)))
@@ -184,17 +211,21 @@ public final class Steward implements Agent {
                 .toList();
     }
 
-    /** Whether a survey continues with the next turn. Any thread. */
+    /**
+     * Whether a survey waits for members to store the probe, and needs another turn to ask them
+     * again. Any thread.
+     */
     boolean awaitsProbe() {
         return askAgain != null;
     }
 
     /** Returns the flags that this steward adds to the member's report. Any thread. */
     public Set<Report.Flag> flags() {
-        // A step sets hasTask or isStopping before its claim ends, so the claim must be read first.
+        // A step sets isTaskRunning or isStopping before its claim ends, so the claim must be read
+        // first.
         Step claimed = claim;
         Set<Report.Flag> flags = EnumSet.noneOf(Report.Flag.class);
-        if (claimed != null || hasTask) {
+        if (claimed != null || isTaskRunning) {
             flags.add(Report.Flag.BUSY);
         }
         if (claimed instanceof Step.Change) {
@@ -259,15 +290,15 @@ public final class Steward implements Agent {
     private void survey(Reconciler reconciler) {
         isSurveying = true;
         LocalState here = controls.look();
-        then(
+        onStewardThread(
                 reconciler.prepare(here, now()),
                 urls -> {
                     if (reconciler.needsQuorum(here) && here.leaderId() != 0) {
-                        then(
+                        onStewardThread(
                                 controls.confirmQuorum(),
                                 hasQuorum -> ask(reconciler, urls, hasQuorum));
                     } else {
-                        ask(reconciler, urls, false);
+                        ask(reconciler, urls, /* hasQuorum= */ false);
                     }
                 });
     }
@@ -280,21 +311,21 @@ public final class Steward implements Agent {
         LocalState here = controls.look();
         long askedAt = now();
         Step claimed = claim;
-        WriteProbe open = claimed == null ? null : probe;
-        long index =
-                claimed == null || open == null
+        WriteProbe sentProbe = claimed == null ? null : probe;
+        long requiredIndex =
+                claimed == null || sentProbe == null
                         ? recentIndex
-                        : open.required(claimed, here, askedAt);
+                        : sentProbe.required(claimed, here, askedAt);
         List<String> urls = Stream.concat(here.otherUrls().stream(), moreUrls.stream()).toList();
-        then(
+        onStewardThread(
                 here.own().is(Report.Flag.DAMAGED)
                         ? Reports.askWithLaterMembers(peers, urls, here.own())
                         : Reports.ask(peers, urls),
                 reports -> {
-                    Survey survey = new Survey(here, hasQuorum, index, reports);
+                    Survey survey = new Survey(here, hasQuorum, requiredIndex, reports);
                     if (claimed != null
-                            && open != null
-                            && askedAt < open.until()
+                            && sentProbe != null
+                            && askedAt < sentProbe.until()
                             && new Safety(survey).awaitsMembers(claimed)) {
                         askAgainAt = now() + times.turnNanos() / 2;
                         askAgain = () -> ask(reconciler, moreUrls, hasQuorum);
@@ -305,6 +336,10 @@ public final class Steward implements Agent {
                 });
     }
 
+    /**
+     * Asks the reconciler for its step, and proceeds unless the step is unsafe, another steward is
+     * busy, or a keyspace objects.
+     */
     private void decide(Reconciler reconciler, Survey survey, long askedAt) {
         Step step = isStopping ? new Step.Wait("") : reconciler.decide(survey, now());
         String obstacle = obstacle(step, survey);
@@ -322,7 +357,7 @@ public final class Steward implements Agent {
             return;
         }
         isSurveying = true;
-        then(
+        onStewardThread(
                 consent.handle((_, failure) -> Optional.ofNullable(failure)),
                 failure -> {
                     isSurveying = false;
@@ -337,6 +372,7 @@ public final class Steward implements Agent {
                 });
     }
 
+    /** Asks the keyspaces whether the step is safe for them. The stage fails if one objects. */
     private CompletionStage<Void> askDependents(Step step, Survey survey) {
         DependentGroups dependents = controls.dependents();
         long self = survey.here().selfId();
@@ -379,11 +415,13 @@ public final class Steward implements Agent {
         if (first.here().others().isEmpty()) {
             return null;
         }
-        // The reports show the result, also to a member that applies nothing.
+        // The stage is ignored, because a damaged member may never apply the entry. The next survey
+        // shows who has stored it.
         var _ = controls.probe();
         return WriteProbe.after(first, now() + PROBE_ELECTIONS * times.electionNanos());
     }
 
+    /** Returns why the step cannot be taken now; null if it can. */
     private static @Nullable String obstacle(Step step, Survey survey) {
         if (step instanceof Step.Wait(String reason)) {
             return reason;
@@ -409,6 +447,10 @@ public final class Steward implements Agent {
         return here.members().stream().filter(each -> each.id() < here.selfId()).count();
     }
 
+    /**
+     * Whether a survey or its probe is too old, or the leader, the CORRUPT alarms or the members
+     * have changed since.
+     */
     private boolean isOutdated(Survey survey, long askedAt) {
         LocalState present = controls.look();
         return now() - askedAt > SURVEY_AGE_NANOS_MAX
@@ -428,10 +470,10 @@ public final class Steward implements Agent {
         if (step instanceof Step.Change) {
             change = taken;
         } else {
-            hasTask = true;
+            isTaskRunning = true;
             claim = null;
         }
-        then(
+        onStewardThread(
                 taken.result().handle((text, failure) -> outcome(taken, text, failure)),
                 outcome -> ended(reconciler, step, outcome));
     }
@@ -449,12 +491,12 @@ public final class Steward implements Agent {
             change = null;
             claim = null;
         } else {
-            hasTask = false;
+            isTaskRunning = false;
         }
     }
 
-    /** Continues on the steward's thread, after a stage that never fails. */
-    private <T> void then(CompletionStage<T> stage, Consumer<T> next) {
+    /** Passes a stage's result to {@code next} in a later turn. The stage must never fail. */
+    private <T> void onStewardThread(CompletionStage<T> stage, Consumer<T> next) {
         CompletableFuture<T> result = stage.toCompletableFuture();
         var _ =
                 result.whenComplete((_, _) -> {

@@ -47,8 +47,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Puts the steward's parts together, for each member that a process runs, one after the other. It
- * has neither sockets nor threads. The starting thread calls the methods in their order here.
+ * Puts the steward's parts together. One instance lasts as long as the process, which may run
+ * several members one after the other, as after a repair. It has neither sockets nor threads. For
+ * each member, the starting thread calls {@link #joiner}, {@link #opened} and {@link #components},
+ * in this order.
  */
 public final class StewardAssembly {
     private static final long TURN_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
@@ -69,7 +71,10 @@ public final class StewardAssembly {
         /** Runs work that takes long. */
         Executor computations();
 
-        /** Defragments the database, and blocks meanwhile. */
+        /**
+         * Defragments the database, and blocks meanwhile. The work slows down for clients' writes
+         * during the first quarter of {@code patienceNanos}.
+         */
         void defragment(long patienceNanos) throws RefusedException;
     }
 
@@ -96,7 +101,11 @@ public final class StewardAssembly {
     private final DiskTurns scrubs;
 
     private volatile @Nullable OpenedMember main;
+
+    /** How many starts in a row have asked for a repair of the present files. */
     private volatile int repairAttempts;
+
+    /** Whether the cluster has removed the running member after its request for a repair. */
     private volatile boolean isRemoved;
 
     /** Whether this process has asked for a repair of the member that it runs. */
@@ -115,14 +124,15 @@ public final class StewardAssembly {
         this.log = log;
         this.maintenance =
                 new DiskTurns(clock, RESERVED_INTERVALS * config.steward().intervalNanos());
-        this.scrubs = new DiskTurns(clock, 0);
+        this.scrubs = new DiskTurns(clock, /* reservedNanos= */ 0);
     }
 
     /**
      * Returns the {@link Joiner} that gets a new member ID from the cluster, for a pod without a
      * member or for a repair; null if the process starts with the files that it has.
      *
-     * @param damage why the files could not be opened; null if nobody has tried
+     * @param damage why the files could not be opened; null if the process has not tried to open
+     *     them yet
      */
     public @Nullable Joiner joiner(Disk disk, DataDir dir, Peers peers, @Nullable String damage)
             throws StartException, IOException {
@@ -135,18 +145,19 @@ public final class StewardAssembly {
         if (!config.steward().repairsItself()) {
             return null;
         }
-        MarkFile mark = MarkFile.ofDamage(disk, dir);
-        boolean hasBegun = new RejoinMark(disk, dir).isSet();
+        MarkFile damageMark = MarkFile.ofDamage(disk, dir);
+        boolean hasRepairBegun = new RejoinMark(disk, dir).isSet();
         String reason = damage;
         StartPlan ifRefused = null;
-        if (reason == null && !dir.hasWal() && hasBegun) {
+        if (reason == null && !dir.hasWal() && hasRepairBegun) {
             reason = "an earlier repair did not end";
-        } else if (reason == null && dir.hasWal() && mark.isSet()) {
-            reason = mark.text();
-            // The last member could still work with these files, unless some are moved aside.
-            ifRefused = hasBegun || wasRemoved ? null : usualPlan();
+        } else if (reason == null && dir.hasWal() && damageMark.isSet()) {
+            reason = damageMark.text();
+            // If the repair is refused, the member can run on these files again, unless an earlier
+            // repair has begun to move them aside or has removed the member.
+            ifRefused = hasRepairBegun || wasRemoved ? null : usualPlan();
         } else if (reason == null && wasRemoved) {
-            // A clean scrub has cleared the mark since.
+            // The damage mark is gone, because a scrub has found no damage since that request.
             reason = "an earlier request for a repair has removed this member";
         }
         repairAttempts = reason == null ? 0 : repairAttempts + 1;
@@ -169,12 +180,12 @@ public final class StewardAssembly {
 
     /** The routes of a process that has no member yet. */
     public StewardRoutes routes(Joiner joiner) {
-        return new StewardRoutes(joiner::report, podUrl(), null);
+        return new StewardRoutes(joiner::report, podUrl(), /* repairs= */ null);
     }
 
     /** The plan of a start with the files that the process has. */
     public StartPlan usualPlan() {
-        return new StartPlan(null, pod != null && pod.isRecovering());
+        return new StartPlan(/* cluster= */ null, pod != null && pod.isRecovering());
     }
 
     /** Call this when the member's files are open, and before it talks to others. */
@@ -190,26 +201,28 @@ public final class StewardAssembly {
         MemberContext around = member.around();
         StewardConfig settings = config.steward();
         FoundDamage damage = new FoundDamage(MarkFile.ofDamage(around.disk(), around.dir()), log);
-        RejoinMark mark = new RejoinMark(around.disk(), around.dir());
-        Controls controls = new MemberControls(member, host, damage, () -> false);
-        AutopilotInterval pace = new AutopilotInterval(settings.intervalNanos());
+        RejoinMark rejoinMark = new RejoinMark(around.disk(), around.dir());
+        Controls controls =
+                new MemberControls(member, host, damage, /* isMainPaused= */ () -> false);
+        AutopilotInterval interval = new AutopilotInterval(settings.intervalNanos());
 
         Autopilot autopilot =
                 settings.hasAutopilot()
                         ? new Autopilot(
-                                pace,
+                                interval,
                                 settings.leaderPriority(),
                                 settings.becomesVoter(),
                                 around.metrics(),
                                 log)
                         : null;
-        hasAskedForRepair &= !mark.isSet();
-        if (autopilot != null && mark.isSet()) {
+        // The mark is set if this member is the result of a repair, which has then been granted.
+        hasAskedForRepair &= !rejoinMark.isSet();
+        if (autopilot != null && rejoinMark.isSet()) {
             autopilot.repaired();
         }
         repairAttempts = damage.text() == null ? 0 : repairAttempts;
         Repairs repairs =
-                config.steward().repairsItself() || mark.isSet()
+                config.steward().repairsItself() || rejoinMark.isSet()
                         ? new Repairs(
                                 config,
                                 controls::look,
@@ -217,7 +230,7 @@ public final class StewardAssembly {
                                 controls::confirmQuorum,
                                 id -> controls.dependents().isLeaving(id),
                                 damage,
-                                mark,
+                                rejoinMark,
                                 MarkFile.ofOwedRepairs(around.disk(), around.dir()),
                                 repairAttempts,
                                 log)
@@ -230,7 +243,8 @@ public final class StewardAssembly {
                                 pod == null ? null : new StatefulSetReconciler(pod, host),
                                 autopilot == null
                                         ? null
-                                        : inTurns(autopilot, maintenance.ofMainStore(), member))
+                                        : withDiskTurn(
+                                                autopilot, maintenance.ofMainStore(), member))
                         .filter(Objects::nonNull)
                         .toList();
 
@@ -275,19 +289,28 @@ public final class StewardAssembly {
                             new AutopilotInterval(intervalNanos), around.metrics(), around.log());
             reconcilers.add(
                     new BackoffReconciler(
-                            inTurns(autopilot, maintenance.ofKeyspace(), replica), intervalNanos));
+                            withDiskTurn(autopilot, maintenance.ofKeyspace(), replica),
+                            intervalNanos));
         }
         Steward steward = steward(controls, peers, List.copyOf(reconcilers));
         Supplier<Report> reports = reports(controls, steward, autopilot);
         AutopilotOverview overview = new AutopilotOverview(controls::look, reports, peers);
         return new KeyspaceSteward(
                 new Components(
-                        steward, new StewardRoutes(reports, null, null), overview, scrub, null),
+                        steward,
+                        new StewardRoutes(reports, /* podUrl= */ null, /* repairs= */ null),
+                        overview,
+                        scrub,
+                        /* shutdownGuard= */ null),
                 reconcilers,
                 intervalNanos);
     }
 
-    private static Reconciler inTurns(
+    /**
+     * Makes a reconciler's long steps wait until no other store of the member is at work on the
+     * disk.
+     */
+    private static Reconciler withDiskTurn(
             Reconciler reconciler, DiskTurns.Turn turn, OpenedMember store) {
         store.parts().onClose("turn for chores", turn::leave);
         return turn.around(reconciler);
@@ -310,7 +333,7 @@ public final class StewardAssembly {
             LocalState here = controls.look();
             return here.own()
                     .with(steward.flags(), autopilot == null ? null : autopilot.report(here))
-                    .telling(here.storedIndexes(), steward.waits());
+                    .withStoredAndWaits(here.storedIndexes(), steward.waits());
         };
     }
 

@@ -74,7 +74,7 @@ final class StewardExtension implements MemberExtension {
 
     /**
      * Runs a joiner until it has a plan for the start. Meanwhile, the peer port serves only the
-     * steward's routes, and the metrics port only the health probes.
+     * steward's routes, and the metrics ports without TLS only the kubelet's health probes.
      */
     private StartPlan await(Joiner joiner, StartingMember member)
             throws StartException, IOException, InterruptedException {
@@ -92,14 +92,15 @@ final class StewardExtension implements MemberExtension {
         PeerRouter.Endpoint probes =
                 exchange -> {
                     boolean isLive = exchange.path().equals("/livez");
-                    // A connection that stayed open would never reach the member's own listener.
+                    // Despite its name, refuseAndClose also sends the 200. The connection is
+                    // closed, because it would otherwise never reach the member's own listener.
                     return RequestBody.ignored(() ->
                             exchange.refuseAndClose(isLive ? 200 : 503, isLive ? "ok" : refusal));
                 };
-        List<ListenUrl> probed =
+        List<ListenUrl> probeUrls =
                 config.listeners().metrics().stream().filter(url -> !url.isSecure()).toList();
         try (StartingMember.Listening _ = member.listen(config.listeners().peer(), peerPort);
-                StartingMember.Listening _ = member.listen(probed, probes)) {
+                StartingMember.Listening _ = member.listen(probeUrls, probes)) {
             Semaphore mayContinue = new Semaphore(0);
             StartPlan plan;
             while ((plan = joiner.turn()) == null) {
@@ -127,17 +128,17 @@ final class StewardExtension implements MemberExtension {
 
     @Override
     public void attach(RunningMember member) throws StartException {
-        StewardAssembly.Components made;
+        StewardAssembly.Components parts;
         try {
-            made = assembly.components(member.opened(), new Host(member), peers(member.http()));
+            parts = assembly.components(member.opened(), new Host(member), peers(member.http()));
         } catch (IOException e) {
             throw inaccessible(e);
         }
-        components = made;
-        AutopilotService.attach(member, made.overview());
+        components = parts;
+        AutopilotService.attach(member, parts.overview());
         for (PeerRoute route : StewardRoutes.ALL) {
-            if (isOn(route)) {
-                member.serve(route, exchange -> serve(made.routes(), route, exchange));
+            if (isEnabled(route)) {
+                member.serve(route, exchange -> serve(parts.routes(), route, exchange));
             }
         }
     }
@@ -147,9 +148,10 @@ final class StewardExtension implements MemberExtension {
         return new OfKeyspace(keyspace);
     }
 
+    /** The steward's extension for one replica of a keyspace. */
     private final class OfKeyspace implements MemberExtension {
         private final KeyspaceHost keyspace;
-        private volatile @Nullable KeyspaceSteward own;
+        private volatile @Nullable KeyspaceSteward keyspaceSteward;
 
         OfKeyspace(KeyspaceHost keyspace) {
             this.keyspace = keyspace;
@@ -157,33 +159,33 @@ final class StewardExtension implements MemberExtension {
 
         @Override
         public void attach(RunningMember replica) throws StartException {
-            KeyspaceSteward made;
+            KeyspaceSteward parts;
             try {
-                made =
+                parts =
                         assembly.staffOfKeyspace(
                                 replica.opened(), new Host(replica), peers(replica.http()));
             } catch (IOException e) {
                 throw inaccessible(e);
             }
-            own = made;
-            AutopilotService.attach(replica, made.components().overview());
+            keyspaceSteward = parts;
+            AutopilotService.attach(replica, parts.components().overview());
             replica.serve(
                     PeerRoute.STATE,
-                    exchange -> serve(made.components().routes(), PeerRoute.STATE, exchange));
+                    exchange -> serve(parts.components().routes(), PeerRoute.STATE, exchange));
         }
 
         @Override
         public void start(RunningMember replica) {
-            Objects.requireNonNull(own).start(replica, keyspace);
+            Objects.requireNonNull(keyspaceSteward).start(replica, keyspace);
         }
 
         @Override
         public void stopping(boolean isSignalled) {
-            Objects.requireNonNull(own).components().steward().stop();
+            Objects.requireNonNull(keyspaceSteward).components().steward().stop();
         }
     }
 
-    private boolean isOn(PeerRoute route) {
+    private boolean isEnabled(PeerRoute route) {
         return switch (route) {
             case REPAIR, REJOIN, VOTE -> config.steward().repairsItself();
             case AUTOPILOT -> config.steward().hasAutopilot();
@@ -194,11 +196,11 @@ final class StewardExtension implements MemberExtension {
 
     @Override
     public void start(RunningMember member) {
-        StewardAssembly.Components made = Objects.requireNonNull(components);
-        if (made.steward().hasReconcilers()) {
-            made.steward().wakeWith(member.run(made.steward()));
+        StewardAssembly.Components parts = Objects.requireNonNull(components);
+        if (parts.steward().hasReconcilers()) {
+            parts.steward().wakeWith(member.run(parts.steward()));
         }
-        Scrub scrub = made.scrub();
+        Scrub scrub = parts.scrub();
         if (scrub != null) {
             member.opened().parts().onClose("scrub's files", scrub);
             var _ = member.run(scrub);
@@ -217,12 +219,12 @@ final class StewardExtension implements MemberExtension {
 
     @Override
     public void stopping(boolean isSignalled) {
-        StewardAssembly.Components made = Objects.requireNonNull(components);
-        PodShutdownGuard shutdownGuard = made.shutdownGuard();
+        StewardAssembly.Components parts = Objects.requireNonNull(components);
+        PodShutdownGuard shutdownGuard = parts.shutdownGuard();
         if (isSignalled && shutdownGuard != null) {
             shutdownGuard.begin().join();
         }
-        made.steward().stop();
+        parts.steward().stop();
     }
 
     private static StartException inaccessible(IOException e) {
@@ -230,6 +232,7 @@ final class StewardExtension implements MemberExtension {
     }
 
     private static RequestBody serve(StewardRoutes routes, PeerRoute route, PeerExchange exchange) {
+        // The routes that ask for a change, which the affected member must confirm, take a POST.
         String method = route.route().access() == Access.CONFIRMED ? "POST" : "GET";
         if (!exchange.method().equals(method)) {
             return RequestBody.ignored(() -> exchange.refuseMethod(method));

@@ -26,9 +26,9 @@ import org.jspecify.annotations.Nullable;
  *  POST /plinth/members/vote/ID          the leader makes a repaired learner a voter
  * </pre>
  *
- * <p>Anyone may call them. A POST only makes the steward look: it acts on what the affected member
- * reports at its own peer URLs. That works without TLS, and needs no secret that a damaged disk
- * could lose.
+ * <p>Anyone may call them. A POST only makes the steward check: it acts only on what the affected
+ * member reports at its own peer URLs. That works without TLS, and needs no secret that a damaged
+ * disk could lose.
  *
  * @param podUrl null unless this is a pod of a StatefulSet
  * @param repairs null without {@code --auto-repair}, and while there is no member
@@ -58,8 +58,8 @@ public record StewardRoutes(
         JsonObject json = ReportJson.write(report, podUrl);
         return switch (report) {
             case Report _ when route == PeerRoute.STATE -> ok(json);
-            // A damaged member reports only on this route. On the pods' route, its wanted id would
-            // say that the former member is gone for good.
+            // Of the routes of release 0.3.0, a damaged member responds only on this one. On the
+            // pods' route, its wanted id would say that the former member is gone for good.
             case Report.Damaged _ when route == PeerRoute.REPAIR ->
                     new Peers.Response(200, ReportJson.REJOIN);
             case Report _ when route == PeerRoute.POD && !(report instanceof Report.Damaged) ->

@@ -25,12 +25,13 @@ record WriteProbe(long index, long committedIndex, long until) {
      *
      * <p>A member that a damaged page has stalled may be unable to get an entry into the log. If it
      * still lacks what was committed before, it is in no quorum, and its own stop or restart costs
-     * the cluster nothing.
+     * the cluster nothing. So after the deadline, the others only need {@code committedIndex} for
+     * these two steps.
      */
     long required(Step step, LocalState here, long now) {
-        boolean isOwnEnd = step instanceof Step.Restart || step instanceof Step.Stop;
+        boolean stopsThisMember = step instanceof Step.Restart || step instanceof Step.Stop;
         boolean isInNoQuorum =
                 here.storedIndexes().getOrDefault(here.selfId(), 0L) < committedIndex;
-        return isOwnEnd && isInNoQuorum && now >= until ? committedIndex : index;
+        return stopsThisMember && isInNoQuorum && now >= until ? committedIndex : index;
     }
 }

@@ -26,7 +26,10 @@ final class LibraryVersions {
      * @param artefacts a regular expression for the names of its jars, without the version
      */
     record Library(String name, String version, String artefacts) {
-        /** Returns its versions among these URLs of jars, or of files in jars. */
+        /**
+         * Returns the versions of this library that the URLs name. Each URL points to a jar, or to
+         * a file in a jar.
+         */
         List<String> versionsIn(List<String> urls) {
             Pattern jar = Pattern.compile("/(?:" + artefacts + ")-(\\d[^/]*?)(-linux-\\w+)?\\.jar");
             return urls.stream()
@@ -39,7 +42,10 @@ final class LibraryVersions {
         }
     }
 
-    /** {@code LibraryVersionsTest} fails if one of these differs from the build's version. */
+    /**
+     * The libraries that the server uses. {@code LibraryVersionsTest} fails if a version here
+     * differs from that of the build.
+     */
     static final List<Library> NEEDED =
             List.of(
                     new Library(
@@ -72,7 +78,10 @@ final class LibraryVersions {
 
     private LibraryVersions() {}
 
-    /** Runs an action that uses the libraries, and explains its failure if they may be why. */
+    /**
+     * Runs an action that uses the libraries, and explains its failure if other versions of them
+     * may be the cause.
+     */
     static <T> T explaining(Supplier<T> action) {
         return explaining(action, LibraryVersions::sharedJars);
     }
@@ -135,6 +144,7 @@ final class LibraryVersions {
      */
     static List<String> sharedJars() {
         Class<?> server = EmbeddedMember.class;
+        // The shaded jar has its own copies of all libraries, so it shares none.
         if (server.getName().startsWith("dev.plinth.shaded.")) {
             return List.of();
         }

@@ -42,7 +42,7 @@ public final class PlinthExtension
     private final PlinthServer.Builder settings;
     private @Nullable PlinthServer server;
 
-    /** The test class for which the server was started. */
+    /** JUnit's unique ID of the test class for which the server was started. */
     private @Nullable String owner;
 
     /** Creates an extension with a single member. JUnit calls this constructor. */

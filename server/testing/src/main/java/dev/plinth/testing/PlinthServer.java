@@ -31,8 +31,11 @@ import org.jspecify.annotations.Nullable;
  * for data.
  */
 public final class PlinthServer implements AutoCloseable {
-    /** How often to choose other ports because another program has taken one. */
-    private static final int PORT_DRAWS = 5;
+    /**
+     * How often to try the start, each time with new ports, if another program has taken one of
+     * them.
+     */
+    private static final int START_ATTEMPTS_MAX = 5;
 
     private static final Duration START_LIMIT = Duration.ofMinutes(1);
 
@@ -40,7 +43,10 @@ public final class PlinthServer implements AutoCloseable {
     private static final class Slot {
         final String name;
         final Path data;
+
+        /** The port for clients, and then the port for peers. */
         final FreePorts ports;
+
         @Nullable EmbeddedMember running;
 
         Slot(String name, Path data, FreePorts ports) {
@@ -155,7 +161,9 @@ public final class PlinthServer implements AutoCloseable {
                         flags(slot),
                         sink,
                         end -> {
-                            // A test may remove a member, and awaitServing reports the rest.
+                            // Other ends are no failure here: a test may remove a member from the
+                            // cluster, and awaitServing reports a member that ends before it
+                            // serves.
                             if (end == EmbeddedMember.End.FAILED) {
                                 failure.compareAndSet(null, slot.name + " failed and stopped");
                             }
@@ -189,7 +197,8 @@ public final class PlinthServer implements AutoCloseable {
                 String.join(
                         ",", slots.stream().map(one -> one.name + "=" + one.peerUrl()).toList()));
         flags.put("initial-cluster-token", root.getFileName().toString());
-        // A single member needs no votes; several may have to wait for a CPU core.
+        // A single member needs no votes, so its timeouts can be very short. Several members need
+        // longer ones, because a member may have to wait for a CPU core.
         flags.put("heartbeat-interval", isAlone ? "10" : "50");
         flags.put("election-timeout", isAlone ? "100" : "500");
         flags.put("unsafe-no-fsync", String.valueOf(!settings.isDurable));
@@ -319,8 +328,8 @@ public final class PlinthServer implements AutoCloseable {
         }
 
         private PlinthServer startOnFreePorts() {
-            for (int draw = 1; ; draw++) {
-                PlinthServer server = prepared();
+            for (int attempt = 1; ; attempt++) {
+                PlinthServer server = createUnstarted();
                 try {
                     server.startAll();
                     return server;
@@ -328,7 +337,7 @@ public final class PlinthServer implements AutoCloseable {
                     server.close();
                     boolean lostPort =
                             String.valueOf(e.getMessage()).contains("address already in use");
-                    if (!lostPort || draw == PORT_DRAWS) {
+                    if (!lostPort || attempt == START_ATTEMPTS_MAX) {
                         throw new IllegalStateException("the server cannot be started", e);
                     }
                 } catch (RuntimeException | Error e) {
@@ -340,15 +349,17 @@ public final class PlinthServer implements AutoCloseable {
             }
         }
 
-        private PlinthServer prepared() {
+        private PlinthServer createUnstarted() {
             Path folder = dataDir;
             PlinthServer server;
             try {
                 server =
                         folder == null
                                 ? new PlinthServer(
-                                        this, Files.createTempDirectory("plinth-test"), true)
-                                : new PlinthServer(this, folder, false);
+                                        this,
+                                        Files.createTempDirectory("plinth-test"),
+                                        /* isTemporary= */ true)
+                                : new PlinthServer(this, folder, /* isTemporary= */ false);
             } catch (IOException e) {
                 throw new UncheckedIOException("no folder for temporary data", e);
             }

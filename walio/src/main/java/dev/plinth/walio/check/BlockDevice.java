@@ -10,8 +10,8 @@ import java.util.Optional;
  * @param disk name of the whole device; same as {@code name} unless this is a partition
  * @param sysPath real path of the whole device below {@code /sys}; shows which bus it is on
  * @param cache whether its write cache is volatile
- * @param forceUnitAccess whether the device supports FUA, so that a single write can bypass its
- *     cache
+ * @param forceUnitAccess whether the device supports FUA (forced unit access), so that a single
+ *     write can bypass its cache
  * @param rotational whether the kernel thinks it is a rotating disk; wrong on many virtual machines
  * @param logicalBlockBytes unit of addressing, 0 if unknown
  * @param physicalBlockBytes smallest unit that the device can write without reading first, 0 if
@@ -45,7 +45,7 @@ public record BlockDevice(
         List<BlockDevice> lower,
         boolean writeZeroes) {
 
-    /** A device that cannot zero a range itself. */
+    /** Creates a device that cannot zero a range itself. */
     public BlockDevice(
             String name,
             String disk,
@@ -80,7 +80,7 @@ public record BlockDevice(
                 alignmentOffsetBytes,
                 thin,
                 lower,
-                false);
+                /* writeZeroes= */ false);
     }
 
     /** What the kernel knows about a device's write cache. */
@@ -92,13 +92,20 @@ public record BlockDevice(
         UNKNOWN
     }
 
-    /** Whether this driver made the disk, as in {@code loop0} or {@code nbd1}. */
+    /**
+     * Whether the disk's name is this driver's name followed by a digit, as in {@code loop0} or
+     * {@code nbd1}.
+     */
     boolean isNamed(String driver) {
         return disk.startsWith(driver)
                 && disk.length() > driver.length()
                 && Character.isDigit(disk.charAt(driver.length()));
     }
 
+    /**
+     * Whether this is a virtio disk, a Xen disk or a loop device. For these, {@code rotational}
+     * says nothing about the hardware.
+     */
     boolean isVirtual() {
         return disk.startsWith("vd") || disk.startsWith("xvd") || isNamed("loop");
     }

@@ -18,11 +18,12 @@ record BlockDeviceReader(SystemView system) {
 
     /** The device below a mount, if there is one. */
     Optional<BlockDevice> below(Mount mount) {
+        // Major number 0 means that the file system is not on a single block device.
         if (mount.major() != 0) {
             String link = "/sys/dev/block/" + mount.major() + ":" + mount.minor();
             Optional<String> folder = system.target(link);
             if (folder.isPresent()) {
-                return Optional.of(read(folder.get(), 0));
+                return Optional.of(read(folder.get(), /* depth= */ 0));
             }
         }
         // btrfs uses device numbers that do not exist in /sys. The mount's source is one of its
@@ -31,7 +32,8 @@ record BlockDeviceReader(SystemView system) {
             return Optional.empty();
         }
         String device = system.target(mount.source()).orElse(mount.source());
-        return system.target("/sys/class/block/" + lastName(device)).map(path -> read(path, 0));
+        return system.target("/sys/class/block/" + lastName(device))
+                .map(path -> read(path, /* depth= */ 0));
     }
 
     private BlockDevice read(String folder, int depth) {
@@ -44,19 +46,19 @@ record BlockDeviceReader(SystemView system) {
                 lastName(disk),
                 disk,
                 cache(queue),
-                flag(queue + "fua"),
-                flag(queue + "rotational"),
-                number(queue + "logical_block_size"),
-                number(queue + "physical_block_size"),
+                readFlag(queue + "fua"),
+                readFlag(queue + "rotational"),
+                readNumber(queue + "logical_block_size"),
+                readNumber(queue + "physical_block_size"),
                 scheduler(queue),
-                line(disk + "/device/model"),
-                line(disk + "/dm/uuid"),
+                readText(disk + "/device/model"),
+                readText(disk + "/dm/uuid"),
                 system.text(disk + "/loop/backing_file").map(String::strip),
-                flag(disk + "/loop/dio"),
-                number(folder + "/alignment_offset"),
+                readFlag(disk + "/loop/dio"),
+                readNumber(folder + "/alignment_offset"),
                 isThin(disk),
                 depth < DEPTH_MAX ? lower(disk, depth) : List.of(),
-                line(queue + "write_zeroes_unmap_max_bytes").matches("[1-9]\\d*"));
+                readText(queue + "write_zeroes_unmap_max_bytes").matches("[1-9]\\d*"));
     }
 
     private List<BlockDevice> lower(String disk, int depth) {
@@ -68,7 +70,7 @@ record BlockDeviceReader(SystemView system) {
     }
 
     private BlockDevice.WriteCache cache(String queue) {
-        return switch (line(queue + "write_cache")) {
+        return switch (readText(queue + "write_cache")) {
             case "write back" -> BlockDevice.WriteCache.VOLATILE;
             case "write through" -> BlockDevice.WriteCache.SAFE;
             default -> BlockDevice.WriteCache.UNKNOWN;
@@ -77,7 +79,7 @@ record BlockDeviceReader(SystemView system) {
 
     /** Finds the scheduler in brackets, as in {@code none [mq-deadline] kyber}. */
     private String scheduler(String queue) {
-        String all = line(queue + "scheduler");
+        String all = readText(queue + "scheduler");
         int open = all.indexOf('[');
         int close = all.indexOf(']', open + 1);
         return open >= 0 && close > open ? all.substring(open + 1, close) : all;
@@ -88,31 +90,36 @@ record BlockDeviceReader(SystemView system) {
      * that reports thin provisioning.
      */
     private boolean isThin(String disk) {
-        String uuid = line(disk + "/dm/uuid");
+        String uuid = readText(disk + "/dm/uuid");
         if (uuid.endsWith("-tpool") || uuid.endsWith("-vpool") || uuid.startsWith("VDO-")) {
             return true;
         }
         String scsi = disk + "/device/scsi_disk";
         return system.names(scsi).stream()
-                .anyMatch(address -> flag(scsi + "/" + address + "/thin_provisioning"));
+                .anyMatch(address -> readFlag(scsi + "/" + address + "/thin_provisioning"));
     }
 
-    private boolean flag(String path) {
-        return line(path).equals("1");
+    private boolean readFlag(String path) {
+        return readText(path).equals("1");
     }
 
-    private int number(String path) {
-        String text = line(path);
-        boolean digits = !text.isEmpty() && text.length() <= 9;
-        return digits && text.chars().allMatch(c -> c >= '0' && c <= '9')
+    /**
+     * Reads a file with a decimal number. Returns 0 if it is missing or has anything but one to
+     * nine digits.
+     */
+    private int readNumber(String path) {
+        String text = readText(path);
+        boolean hasValidLength = !text.isEmpty() && text.length() <= 9;
+        return hasValidLength && text.chars().allMatch(c -> c >= '0' && c <= '9')
                 ? Integer.parseInt(text)
                 : 0;
     }
 
-    private String line(String path) {
+    private String readText(String path) {
         return system.text(path).map(String::strip).orElse("");
     }
 
+    /** The part of a path after its last slash. */
     static String lastName(String path) {
         return path.substring(path.lastIndexOf('/') + 1);
     }

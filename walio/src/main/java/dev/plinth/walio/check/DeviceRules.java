@@ -12,7 +12,7 @@ record DeviceRules(Findings findings) {
      * alignment up through the stack, so these are checked only at the top.
      */
     void apply(BlockDevice outermost) {
-        cache(outermost);
+        checkCache(outermost);
         if (outermost.alignmentOffsetBytes() != 0) {
             findings.info(
                     "misaligned",
@@ -23,10 +23,10 @@ record DeviceRules(Findings findings) {
                     "For each block written, the device reads one block and writes two.",
                     "Move the partition to a multiple of 1 MiB.");
         }
-        chain(outermost);
+        checkStack(outermost);
     }
 
-    private void cache(BlockDevice device) {
+    private void checkCache(BlockDevice device) {
         if (device.cache() == BlockDevice.WriteCache.VOLATILE && !device.forceUnitAccess()) {
             findings.info(
                     "no-fua",
@@ -39,9 +39,9 @@ record DeviceRules(Findings findings) {
     }
 
     /** Checks a device and, recursively, all devices below it. */
-    private void chain(BlockDevice device) {
-        kind(device);
-        model(device);
+    private void checkStack(BlockDevice device) {
+        checkKind(device);
+        checkCloudModel(device);
         if (device.thin()) {
             findings.warning(
                     "thin-provisioning",
@@ -70,10 +70,10 @@ record DeviceRules(Findings findings) {
                             + " between them.",
                     "Use an SSD, or put the log on a separate disk (--wal-dir).");
         }
-        device.lower().forEach(this::chain);
+        device.lower().forEach(this::checkStack);
     }
 
-    private void kind(BlockDevice device) {
+    private void checkKind(BlockDevice device) {
         if (device.isNamed("loop")) {
             findings.info(
                     "loop-device",
@@ -90,9 +90,9 @@ record DeviceRules(Findings findings) {
                     "This member loses all data when the machine stops.",
                     "Use it only for tests.");
         } else if (device.isNamed("nbd") || device.isNamed("rbd") || device.isNamed("drbd")) {
-            network(device, "");
+            reportNetworkDevice(device, /* protocolSuffix= */ "");
         } else if (device.sysPath().contains("/session") && device.sysPath().contains("/target")) {
-            network(device, " (iSCSI)");
+            reportNetworkDevice(device, " (iSCSI)");
         } else if (device.mapperUuid().startsWith("CRYPT-")) {
             findings.info(
                     "encrypted-device",
@@ -104,10 +104,10 @@ record DeviceRules(Findings findings) {
         }
     }
 
-    private void network(BlockDevice device, String how) {
+    private void reportNetworkDevice(BlockDevice device, String protocolSuffix) {
         findings.info(
                 "network-block-device",
-                device.name() + " is reached over a network" + how,
+                device.name() + " is reached over a network" + protocolSuffix,
                 "A commit waits for the network and the remote storage, typically 0.5 to"
                         + " 10 ms with a long tail. Its durability depends on the remote cache"
                         + " settings.",
@@ -115,7 +115,7 @@ record DeviceRules(Findings findings) {
     }
 
     /** Recognises the disks of the large cloud providers by their model names. */
-    private void model(BlockDevice device) {
+    private void checkCloudModel(BlockDevice device) {
         String model = device.model().toLowerCase(Locale.ROOT);
         boolean ephemeral =
                 model.contains("instance storage")

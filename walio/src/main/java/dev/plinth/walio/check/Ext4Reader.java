@@ -8,7 +8,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Finds out how an ext4 file system is configured, with or without root.
+ * Finds out how an ext4 file system is configured, with or without root. The main question is
+ * whether it uses <em>fast commit</em>, a mode of the journal with which some kernels lose synced
+ * data.
  *
  * <p>To detect fast commit, it tries these sources, best first:
  *

@@ -1,12 +1,13 @@
 package dev.plinth.walio.check;
 
 /**
- * The rules of the storage check for ext4. They add findings about fast commit, the journal and its
- * modes.
+ * The rules of the storage check for ext4. They add findings about the journal, its modes, and fast
+ * commit, with which the journal records small changes instead of whole blocks. Each finding has an
+ * id, a fact, its consequence and a remedy.
  */
 record Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
     void apply() {
-        fastCommit();
+        checkFastCommit();
         if (!ext4.journal()) {
             findings.warning(
                     "no-journal",
@@ -15,20 +16,20 @@ record Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
                             + " sizes are not atomic, and files may end up in lost+found.",
                     "Add a journal (run tune2fs -O has_journal on the" + " unmounted device).");
         }
-        ext4.dataMode().ifPresent(this::dataMode);
-        option(
+        ext4.dataMode().ifPresent(this::checkDataMode);
+        reportIfOptionSet(
                 "journal_async_commit",
                 "journal-async-commit",
                 "The journal's commit block may reach the device before the blocks it covers. After"
                         + " a crash, only the checksum can reveal that.",
                 "Remove the option.");
-        option(
+        reportIfOptionSet(
                 "nodelalloc",
                 "no-delayed-allocation",
                 "Blocks are allocated with each write instead of later in larger extents, so"
                         + " growing files become fragmented.",
                 "Remove the option.");
-        option(
+        reportIfOptionSet(
                 "noauto_da_alloc",
                 "no-auto-allocate-on-rename",
                 "A program that replaces a file without a sync may leave an empty one after a"
@@ -36,13 +37,13 @@ record Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
                 "Remove the option if other programs use this file system.");
     }
 
-    private void option(String option, String check, String consequence, String remedy) {
+    private void reportIfOptionSet(String option, String check, String consequence, String remedy) {
         if (facts.hasOption(option)) {
             findings.info(check, "mount option " + option, consequence, remedy);
         }
     }
 
-    private void dataMode(String mode) {
+    private void checkDataMode(String mode) {
         if (mode.equals("writeback")) {
             findings.warning(
                     "data-writeback",
@@ -60,7 +61,7 @@ record Ext4Rules(StorageFacts facts, Ext4Facts ext4, Findings findings) {
         }
     }
 
-    private void fastCommit() {
+    private void checkFastCommit() {
         KernelVersion kernel = facts.kernel();
         String remedy =
                 "Unmount and run tune2fs -O ^fast_commit on the device"

@@ -7,7 +7,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The feature words of an ext4 superblock: 1024 bytes at byte 1024 of the device, little-endian.
+ * The three sets of feature bits in an ext4 superblock. The superblock has 1024 bytes, starts at
+ * byte 1024 of the device, and is little-endian.
  *
  * <pre>
  * 0x38  u16  magic 0xEF53

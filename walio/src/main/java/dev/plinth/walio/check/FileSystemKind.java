@@ -46,9 +46,11 @@ public enum FileSystemKind {
                     Map.entry("fuseblk", FUSE),
                     Map.entry("ecryptfs", ECRYPTFS));
 
+    /** The kinds by the number that {@code statfs} reports as the type of a file system. */
     private static final Map<Long, FileSystemKind> BY_MAGIC =
             Map.ofEntries(
-                    // Without 0xEF53, because ext2 and ext3 use the same number as ext4.
+                    // ext4's number 0xEF53 is left out, because ext2 and ext3 use the same number
+                    // as ext4.
                     Map.entry(0x5846_5342L, XFS),
                     Map.entry(0x9123_683eL, BTRFS),
                     Map.entry(0x2fc1_2fc1L, ZFS),

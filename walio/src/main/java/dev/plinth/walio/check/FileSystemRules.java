@@ -4,15 +4,16 @@ import dev.plinth.walio.frame.FrameBuffer;
 
 /**
  * The rules of the storage check for the type of file system and its mount options. {@link
- * Ext4Rules} has those specific to ext4.
+ * Ext4Rules} has the rules that are specific to ext4. Each finding has an id, a fact, its
+ * consequence and a remedy.
  */
 record FileSystemRules(StorageFacts facts, Findings findings) {
     private static final String USE_LOCAL = "Put the directory on a local ext4 or xfs file system.";
 
     void apply() {
-        kind();
-        barriers();
-        directWrites();
+        checkKind();
+        checkBarriers();
+        checkDirectWrites();
         if (facts.space().readOnly() || facts.mount().map(m -> m.hasOption("ro")).orElse(false)) {
             findings.error(
                     "read-only",
@@ -21,7 +22,8 @@ record FileSystemRules(StorageFacts facts, Findings findings) {
                     "Look for errors in the kernel log, check the file system, then mount it"
                             + " read-write.");
         }
-        // f2fs sends TRIM in the background. btrfs only does so with discard=async.
+        // f2fs sends TRIM in the background, so it delays no commit. So does btrfs with
+        // discard=async, which does not match the plain option here.
         if (facts.hasOption("discard") && facts.kind() != FileSystemKind.F2FS) {
             findings.info(
                     "online-discard",
@@ -32,8 +34,9 @@ record FileSystemRules(StorageFacts facts, Findings findings) {
     }
 
     /** Checks whether the log can write its blocks past the page cache. */
-    private void directWrites() {
+    private void checkDirectWrites() {
         int alignment = facts.directAlignmentBytes();
+        // A negative alignment is unknown, and 0 means that direct writes are not supported.
         if (alignment < 0 || (alignment > 0 && FrameBuffer.BLOCK % alignment == 0)) {
             return;
         }
@@ -49,7 +52,7 @@ record FileSystemRules(StorageFacts facts, Findings findings) {
                 "Nothing required.");
     }
 
-    private void kind() {
+    private void checkKind() {
         String type = facts.typeName();
         switch (facts.kind()) {
             case EXT4, XFS, F2FS, OTHER -> {}
@@ -69,14 +72,14 @@ record FileSystemRules(StorageFacts facts, Findings findings) {
                                     + " acknowledged writes are lost in a power loss.",
                             "Make sure that sync=standard is set, and give the pool a fast log"
                                     + " device.");
-            case NFS, CIFS, CEPH -> network(type);
+            case NFS, CIFS, CEPH -> reportNetworkFileSystem(type);
             case PLAN9 ->
                     findings.warning(
                             "host-file-system",
                             type + " shares a directory with the host",
                             "The host's cache mode decides whether a sync reaches a disk.",
                             "Give the virtual machine a dedicated block device.");
-            case OVERLAY -> overlay();
+            case OVERLAY -> reportOverlay();
             case MEMORY ->
                     findings.error(
                             "memory-file-system",
@@ -100,7 +103,7 @@ record FileSystemRules(StorageFacts facts, Findings findings) {
         }
     }
 
-    private void network(String type) {
+    private void reportNetworkFileSystem(String type) {
         findings.warning(
                 "network-file-system",
                 type + " is a network file system",
@@ -110,7 +113,7 @@ record FileSystemRules(StorageFacts facts, Findings findings) {
                 USE_LOCAL);
     }
 
-    private void overlay() {
+    private void reportOverlay() {
         if (facts.hasOption("volatile")) {
             findings.error(
                     "overlay-volatile",
@@ -126,7 +129,7 @@ record FileSystemRules(StorageFacts facts, Findings findings) {
                 "Mount a volume for the data directory.");
     }
 
-    private void barriers() {
+    private void checkBarriers() {
         boolean off = facts.hasOption("nobarrier") || facts.hasOption("barrier=0");
         if (!off) {
             return;

@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
-/** Collects the findings of a storage check. Keeps only the first one for each check. */
+/**
+ * Collects the findings of a storage check. Of several findings with the same {@code check} name,
+ * it keeps only the first.
+ */
 final class Findings {
     private final List<Finding> found = new ArrayList<>();
 

@@ -1,14 +1,16 @@
 package dev.plinth.walio.check;
 
-/** The rules of the storage check for free space, swap and the kernel's version. */
+/**
+ * The rules of the storage check for free space, swap and the kernel's version. Each finding has an
+ * id, a fact, its consequence and a remedy.
+ */
 record HostRules(StorageFacts facts, Findings findings) {
-    /**
-     * Size of a log segment. A member needs space for the current one, the next one, and one
-     * waiting for release.
-     */
+    /** The size of a segment of the write-ahead log. */
     private static final long SEGMENT_BYTES = 64_000_000;
 
+    /** A member needs space for the current segment, the next one, and one waiting for release. */
     private static final int SEGMENTS_MIN = 3;
+
     private static final double FREE_SHARE_MIN = 0.10;
 
     void apply() {

@@ -16,7 +16,10 @@ public record KernelVersion(int major, int minor, int patch, String release)
     private static final Pattern FORM =
             Pattern.compile("(\\d{1,4})\\.(\\d{1,4})(?:\\.(\\d{1,5}))?.*");
 
-    /** A release in an unexpected format. It compares as older than every other. */
+    /**
+     * Returns version 0.0.0 for a release in an unexpected format. It compares as older than every
+     * other.
+     */
     private static KernelVersion unknown(String release) {
         return new KernelVersion(0, 0, 0, release);
     }

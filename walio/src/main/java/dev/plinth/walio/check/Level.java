@@ -9,8 +9,8 @@ public enum Level {
     /** Availability, speed or a promise that we cannot verify is at risk. */
     WARNING,
     /**
-     * Acknowledged writes can be lost, or the member cannot run. In strict mode, the server refuses
-     * to start.
+     * Acknowledged writes can be lost, or the member cannot run. With {@code --strict-storage}, the
+     * server refuses to start.
      */
     ERROR;
 

@@ -18,7 +18,8 @@ import java.util.stream.Stream;
 
 /**
  * Gives the storage check access to the real machine. For anything that this process cannot read,
- * the methods return an empty result, or -1 for the alignment of direct writes. Any thread.
+ * the methods return an empty result, or -1 for the alignment of direct writes. Any thread may use
+ * this class.
  */
 public final class LinuxSystemView implements SystemView {
     private static final String PROBE_NAME = ".plinth-storage-check";
@@ -63,7 +64,7 @@ public final class LinuxSystemView implements SystemView {
     @Override
     public Optional<byte[]> deviceBytes(String devicePath, long offset, int length) {
         try (Arena arena = Arena.ofConfined();
-                DiskFile device = disk.open(Path.of(devicePath), 0, OpenFlag.READ)) {
+                DiskFile device = disk.open(Path.of(devicePath), /* mode= */ 0, OpenFlag.READ)) {
             MemorySegment bytes = arena.allocate(length);
             if (device.pread(bytes, offset) < length) {
                 return Optional.empty();
@@ -93,8 +94,9 @@ public final class LinuxSystemView implements SystemView {
     }
 
     /**
-     * The process id keeps concurrent checks apart. If a killed process left its file behind, we
-     * replace it.
+     * The path of the temporary file that the check creates in a directory. The process id in its
+     * name keeps concurrent checks apart. If a killed process has left a file of that name behind,
+     * we reuse and delete it.
      */
     private static Path probe(Path directory) {
         return directory.resolve(PROBE_NAME + "-" + ProcessHandle.current().pid());

@@ -18,12 +18,15 @@ public record Mount(
         options = List.copyOf(options);
     }
 
-    /** Whether this option is set. Takes {@code name} or {@code name=value}. */
+    /**
+     * Whether exactly this option is set. The argument is {@code name} or {@code name=value}, as
+     * the mount table has it.
+     */
     public boolean hasOption(String option) {
         return options.contains(option);
     }
 
-    /** The value of {@code name=value}. */
+    /** The value of the option {@code name=value} with this name; empty if there is none. */
     public Optional<String> optionValue(String name) {
         String prefix = name + "=";
         return options.stream()

@@ -64,16 +64,18 @@ final class MountTable {
         if (dash < FIELDS_BEFORE_OPTIONAL || fields.size() < dash + 1 + FIELDS_AFTER_DASH) {
             return Optional.empty();
         }
-        List<String> numbers = List.of(fields.get(2).split(":", -1));
-        if (numbers.size() != 2 || !isNumber(numbers.get(0)) || !isNumber(numbers.get(1))) {
+        List<String> majorAndMinor = List.of(fields.get(2).split(":", -1));
+        if (majorAndMinor.size() != 2
+                || !isNumber(majorAndMinor.get(0))
+                || !isNumber(majorAndMinor.get(1))) {
             return Optional.empty();
         }
         List<String> options = new ArrayList<>(List.of(fields.get(5).split(",", -1)));
         options.addAll(List.of(unescape(fields.get(dash + 3)).split(",", -1)));
         return Optional.of(
                 new Mount(
-                        Integer.parseInt(numbers.get(0)),
-                        Integer.parseInt(numbers.get(1)),
+                        Integer.parseInt(majorAndMinor.get(0)),
+                        Integer.parseInt(majorAndMinor.get(1)),
                         unescape(fields.get(4)),
                         fields.get(dash + 1),
                         unescape(fields.get(dash + 2)),

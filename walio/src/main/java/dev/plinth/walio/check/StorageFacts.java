@@ -29,6 +29,8 @@ public record StorageFacts(
         int directAlignmentBytes,
         long swapUsedBytes) {
     /**
+     * Creates facts in which the alignment for direct writes is unknown.
+     *
      * @deprecated use the canonical constructor
      */
     @Deprecated(since = "0.2.0")
@@ -42,7 +44,16 @@ public record StorageFacts(
             Optional<Ext4Facts> ext4,
             Optional<BlockDevice> device,
             long swapUsedBytes) {
-        this(path, kernel, mount, kind, space, ext4, device, -1, swapUsedBytes);
+        this(
+                path,
+                kernel,
+                mount,
+                kind,
+                space,
+                ext4,
+                device,
+                /* directAlignmentBytes= */ -1,
+                swapUsedBytes);
     }
 
     /** Whether the device loses its write cache in a power loss. */

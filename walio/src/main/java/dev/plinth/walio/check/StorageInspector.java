@@ -9,10 +9,10 @@ import java.util.Optional;
 /**
  * Checks the storage below a path for known problems.
  *
- * <p>The server calls it once at start for the data directory and once for the log's, before
- * writing anything. The directories need not exist yet. It takes milliseconds, plus one sync in the
- * cases that {@link Ext4Reader} describes. {@code docs/hardware.md} lists the problems and how each
- * is detected.
+ * <p>The server calls it once at start for the data directory and once for the directory of the
+ * write-ahead log, before writing anything. The directories need not exist yet. It takes
+ * milliseconds, plus one sync if nothing else shows whether ext4's fast commit is on (see {@link
+ * Ext4Reader}). {@code docs/hardware.md} lists the problems and how each is detected.
  */
 public final class StorageInspector {
     /** How many nested loop devices to follow. */
@@ -66,7 +66,7 @@ public final class StorageInspector {
                 ext4,
                 device,
                 system.directAlignment(path),
-                swapUsed());
+                swapUsedBytes());
     }
 
     /** Applies all rules to the facts, and collects their findings. */
@@ -78,8 +78,8 @@ public final class StorageInspector {
     }
 
     /**
-     * A loop device is only as good as the file system that contains its file, so we add the errors
-     * and warnings of that one.
+     * A loop device is only as good as the file system that contains its file, so this method adds
+     * that file system's errors and warnings to {@code findings}.
      */
     private void followLoops(StorageFacts outer, Findings findings) throws IOException {
         StorageFacts facts = outer;
@@ -94,13 +94,13 @@ public final class StorageInspector {
             judge(facts, below);
             for (Finding finding : below.sorted()) {
                 if (finding.level() != Level.INFO) {
-                    findings.add(below(loop.get(), finding));
+                    findings.add(markAsBelowLoop(loop.get(), finding));
                 }
             }
         }
     }
 
-    private static Finding below(BlockDevice loop, Finding finding) {
+    private static Finding markAsBelowLoop(BlockDevice loop, Finding finding) {
         return new Finding(
                 finding.check(),
                 finding.level(),
@@ -110,10 +110,10 @@ public final class StorageInspector {
     }
 
     /**
-     * Sum of the column "Used" in /proc/swaps. Includes swap in compressed memory (zram), which
-     * costs CPU time instead of disk time.
+     * Sum of the column "Used" in /proc/swaps, in bytes. Includes swap in compressed memory (zram),
+     * which costs CPU time instead of disk time.
      */
-    private long swapUsed() {
+    private long swapUsedBytes() {
         List<String> lines = system.text("/proc/swaps").orElse("").lines().skip(1).toList();
         long kibibytes = 0;
         for (String line : lines) {

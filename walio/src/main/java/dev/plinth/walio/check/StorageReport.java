@@ -21,7 +21,7 @@ public record StorageReport(StorageFacts facts, List<Finding> findings) {
         return findings.stream().map(Finding::level).max(Level::compareTo);
     }
 
-    /** Whether a server in strict mode must refuse to use this path. */
+    /** Whether a server with {@code --strict-storage} must refuse to use this path. */
     public boolean isRefusedWhenStrict() {
         return worst().filter(level -> level == Level.ERROR).isPresent();
     }
@@ -49,11 +49,11 @@ public record StorageReport(StorageFacts facts, List<Finding> findings) {
         line.append(", ")
                 .append(facts.space().availableBytes() >> 20)
                 .append(" MiB free; findings: ")
-                .append(counts());
+                .append(checksAndLevels());
         return line.toString();
     }
 
-    private String counts() {
+    private String checksAndLevels() {
         if (findings.isEmpty()) {
             return "none";
         }

@@ -39,7 +39,8 @@ public interface SystemView {
 
     /**
      * Required alignment in bytes for direct writes to a new file in this directory. 0 if the file
-     * system does not support them; -1 if the kernel does not say or we cannot create a file.
+     * system does not support them; -1 if the kernel does not say or we cannot create a file. The
+     * default always returns -1, and {@link LinuxSystemView} overrides it.
      */
     default int directAlignment(Path directory) {
         return -1;

@@ -6,7 +6,7 @@ import java.util.zip.CRC32C;
 
 /**
  * The log's running CRC-32C, which can resume from a value that another file or process reached.
- * One thread.
+ * Only one thread may use a chain.
  *
  * <p>The JDK's {@link CRC32C} uses the CPU's crc instructions, but always starts from value 0. We
  * can still set another one: four input bytes replace the whole 32-bit register, so for each value
@@ -22,7 +22,7 @@ public final class Crc32cChain {
     private static final int POLYNOMIAL = 0x82F63B78;
 
     private final CRC32C crc = new CRC32C();
-    private final byte[] steer = new byte[Integer.BYTES];
+    private final byte[] seedBytes = new byte[Integer.BYTES];
 
     /** Creates a chain with value 0. */
     public Crc32cChain() {}
@@ -42,17 +42,17 @@ public final class Crc32cChain {
         // The register starts with all bits set, and each input byte is XORed into it.
         int bytes = ~register;
         for (int i = 0; i < Integer.BYTES; i++) {
-            steer[i] = (byte) (bytes >>> (8 * i));
+            seedBytes[i] = (byte) (bytes >>> (8 * i));
         }
         crc.reset();
-        crc.update(steer);
+        crc.update(seedBytes);
         Check.that(value() == value, "the checksum does not continue its chain");
     }
 
     /**
      * Adds a range of a buffer and returns the new value.
      *
-     * @param buffer this call moves its position and limit
+     * @param buffer the bytes; this call changes its position and limit
      */
     public int update(ByteBuffer buffer, int offset, int length) {
         buffer.limit(offset + length).position(offset);

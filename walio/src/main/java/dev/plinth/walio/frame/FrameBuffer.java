@@ -13,10 +13,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes records of the write-ahead log as {@linkplain Frame frames}, and holds them until they
- * are written. Its block-aligned native memory mirrors the end of a segment. Byte 0 corresponds to
- * a block boundary in the file, and the first bytes may be the already durable part of that block.
- * After {@link #padToBlock}, everything between the last frame and the next block boundary is zero.
- * One thread.
+ * are written. Its block-aligned native memory mirrors the end of a segment. Byte 0 of the buffer,
+ * which moves forward in the memory after each commit, corresponds to a block boundary in the file,
+ * and the first bytes may be the already durable part of that block. After {@link #padToBlock},
+ * everything between the last frame and the next block boundary is zero. Only one thread may use a
+ * buffer.
  *
  * <p>A record's bytes are copied once, then read once for the crc while still in the CPU cache. For
  * one record in 16, the crc has a shorter encoding and the data moves by a byte. Nothing is
@@ -47,12 +48,12 @@ public final class FrameBuffer {
     private static final int SMALL_BYTES = 8 * BLOCK;
 
     /**
-     * Any other buffer begins with this size, so that byte 0 has room to advance by {@link
-     * #SLIDE_BYTES}.
+     * A buffer that is not elastic begins with this size, so that byte 0 has room to advance by
+     * {@link #SLIDE_BYTES}.
      */
     private static final int FIRST_BYTES = 2 * SLIDE_BYTES;
 
-    /** Tags of walpb.Record: field number and wire type. */
+    // The protobuf tags of walpb.Record's fields: field number and wire type.
     private static final byte TAG_TYPE = 0x08;
 
     private static final byte TAG_CRC = 0x10;
@@ -72,16 +73,21 @@ public final class FrameBuffer {
 
     private MemorySegment memory;
     private ByteBuffer view;
+
+    /**
+     * Where the last frame ends in the memory. Unlike {@link #tail()}, it counts from the start of
+     * the memory and not from byte 0.
+     */
     private int tail;
 
     /** Where byte 0 is in the memory; a block boundary. */
-    private int first;
+    private int firstBlockAt;
 
     /**
-     * Caches the slice of the memory for each value of {@link #first}, so that a commit allocates
-     * nothing.
+     * Caches the slice of the memory for each value of {@link #firstBlockAt}, so that a commit
+     * allocates nothing.
      */
-    private final @Nullable MemorySegment[] windows = new MemorySegment[SLIDE_BYTES / BLOCK];
+    private final @Nullable MemorySegment[] slices = new MemorySegment[SLIDE_BYTES / BLOCK];
 
     /**
      * Creates a buffer for records of any size.
@@ -89,7 +95,7 @@ public final class FrameBuffer {
      * @param capacity how many bytes a batch may have; a multiple of {@link #BLOCK}
      */
     public FrameBuffer(Crc32cChain chain, int capacity) {
-        this(chain, capacity, null);
+        this(chain, capacity, /* arena= */ null);
     }
 
     /** Creates a buffer that begins small, and must be {@linkplain #free freed}. */
@@ -111,19 +117,19 @@ public final class FrameBuffer {
         this.view = memory.asByteBuffer();
     }
 
-    /** The buffer's memory; valid until the next record is added. */
+    /** The buffer's memory from byte 0 on; valid until the next record is added. */
     public MemorySegment memory() {
-        MemorySegment window = windows[first / BLOCK];
-        if (window == null) {
-            window = memory.asSlice(first);
-            windows[first / BLOCK] = window;
+        MemorySegment slice = slices[firstBlockAt / BLOCK];
+        if (slice == null) {
+            slice = memory.asSlice(firstBlockAt);
+            slices[firstBlockAt / BLOCK] = slice;
         }
-        return window;
+        return slice;
     }
 
     /** Number of bytes in use, including the durable part of the first block. */
     public int tail() {
-        return tail - first;
+        return tail - firstBlockAt;
     }
 
     /**
@@ -136,8 +142,8 @@ public final class FrameBuffer {
 
     /** Empties the buffer; the next frame starts at byte 0. */
     public void clear() {
-        restoreCapacity(0);
-        first = 0;
+        shrinkIfOversized(/* keptBytes= */ 0);
+        firstBlockAt = 0;
         tail = 0;
     }
 
@@ -150,10 +156,11 @@ public final class FrameBuffer {
 
     /** Adds a crc record with the running value. This does not change the chain. */
     public void putCrcRecord() {
-        ensureRoom(0);
+        ensureRoom(/* dataBytes= */ 0);
         int crc = chain.value();
         long crcField = Integer.toUnsignedLong(crc);
         int start = tail;
+        // The type's tag and value, the crc's tag, and the crc.
         long recordBytes = 2L + 1 + Varint.size(crcField);
         long at = (long) start + Frame.WORD_BYTES;
         memory.set(ValueLayout.JAVA_BYTE, at++, TAG_TYPE);
@@ -163,34 +170,36 @@ public final class FrameBuffer {
     }
 
     public void put(int type, byte[] data, int offset, int length) {
-        int dataAt = beforeData(length);
+        int dataAt = prepareRoomForData(length);
         MemorySegment.copy(data, offset, memory, ValueLayout.JAVA_BYTE, dataAt, length);
-        afterData(type, dataAt, length);
+        completeRecord(type, dataAt, length);
     }
 
     /**
      * Adds a record whose data consists of the start of {@code head} and a part of {@code rest}.
      */
     public void put(int type, byte[] head, int headLength, byte[] rest, int offset, int length) {
-        int dataAt = beforeData(headLength + length);
+        int dataAt = prepareRoomForData(headLength + length);
         MemorySegment.copy(head, 0, memory, ValueLayout.JAVA_BYTE, dataAt, headLength);
         MemorySegment.copy(
                 rest, offset, memory, ValueLayout.JAVA_BYTE, (long) dataAt + headLength, length);
-        afterData(type, dataAt, headLength + length);
+        completeRecord(type, dataAt, headLength + length);
     }
 
     public void put(int type, MemorySegment data, long offset, int length) {
-        int dataAt = beforeData(length);
+        int dataAt = prepareRoomForData(length);
         MemorySegment.copy(data, offset, memory, dataAt, length);
-        afterData(type, dataAt, length);
+        completeRecord(type, dataAt, length);
     }
 
     /**
-     * Where to put the data, assuming the crc's longest encoding. That is right for 15 of 16
-     * records.
+     * Makes room for a record, and returns the offset in the memory for its data. The offset
+     * assumes the crc's longest encoding, which is right for 15 of 16 records.
      */
-    private int beforeData(int length) {
+    private int prepareRoomForData(int length) {
         ensureRoom(length);
+        // Before the data come the length word, the type's tag and value, the crc's tag and value,
+        // and the data's tag and length.
         return tail + Frame.WORD_BYTES + 2 + 1 + CRC_VARINT_MAX + 1 + Varint.size(length);
     }
 
@@ -198,7 +207,7 @@ public final class FrameBuffer {
      * Completes a record whose data has been copied: adds the data to the crc, and writes the
      * fields around it.
      */
-    private void afterData(int type, int copiedTo, int length) {
+    private void completeRecord(int type, int copiedTo, int length) {
         long crc = Integer.toUnsignedLong(chain.update(view, copiedTo, length));
         int crcBytes = Varint.size(crc);
         int dataAt = copiedTo - (CRC_VARINT_MAX - crcBytes);
@@ -218,6 +227,7 @@ public final class FrameBuffer {
         finish(start, (long) dataAt + length, recordBytes);
     }
 
+    /** Writes a frame's length word and padding, and moves the tail behind the frame. */
     private void finish(int start, long end, long recordBytes) {
         memory.set(WORD, start, Frame.word(recordBytes));
         long at = end;
@@ -239,7 +249,8 @@ public final class FrameBuffer {
                 throw new IllegalArgumentException(
                         "record of " + dataBytes + " bytes is too large");
             }
-            // Only an elastic buffer frees the smaller memory at once, so others take one step.
+            // Only an elastic buffer frees its old memory at once. Any other buffer would leave it
+            // to the garbage collector, so it grows to its capacity in one step.
             long step =
                     arena == null
                             ? normalCapacity
@@ -252,7 +263,7 @@ public final class FrameBuffer {
     public int padToBlock() {
         int border = (tail + BLOCK - 1) / BLOCK * BLOCK;
         MemorySegment.copy(ZEROS, 0, memory, ValueLayout.JAVA_BYTE, tail, border - tail);
-        return border - first;
+        return border - firstBlockAt;
     }
 
     /**
@@ -261,40 +272,41 @@ public final class FrameBuffer {
      */
     public int keepTailBlock() {
         int dropped = tail() / BLOCK * BLOCK;
-        first += dropped;
-        if (first >= SLIDE_BYTES) {
+        firstBlockAt += dropped;
+        if (firstBlockAt >= SLIDE_BYTES) {
             moveToStart();
-            restoreCapacity(tail);
+            shrinkIfOversized(tail);
         }
         return dropped;
     }
 
     private void moveToStart() {
-        if (first > 0) {
-            tail -= first;
-            MemorySegment.copy(memory, first, memory, 0, tail);
-            first = 0;
+        if (firstBlockAt > 0) {
+            tail -= firstBlockAt;
+            MemorySegment.copy(memory, firstBlockAt, memory, 0, tail);
+            firstBlockAt = 0;
         }
     }
 
-    private void restoreCapacity(int kept) {
+    private void shrinkIfOversized(int keptBytes) {
         if (memory.byteSize() > Math.max(normalCapacity, RETAINED_MAX)) {
-            replaceMemory(normalCapacity, kept);
+            replaceMemory(normalCapacity, keptBytes);
         }
     }
 
-    private void replaceMemory(int capacity, int kept) {
+    private void replaceMemory(int capacity, int keptBytes) {
         Arena old = arena;
         Arena owner = old == null ? Arena.ofAuto() : Arena.ofShared();
-        // The garbage collector does not count huge pages, so the sizes of single records get none.
+        // The garbage collector does not count huge pages, and would free them late. So memory that
+        // grows for a single large record does not use them.
         MemorySegment replacement =
                 capacity == normalCapacity && capacity >= HugePages.BYTES
                         ? HugePages.allocate(owner, capacity)
                         : owner.allocate(capacity, BLOCK);
-        MemorySegment.copy(memory, 0, replacement, 0, kept);
+        MemorySegment.copy(memory, 0, replacement, 0, keptBytes);
         memory = replacement;
         view = replacement.asByteBuffer();
-        Arrays.fill(windows, null);
+        Arrays.fill(slices, null);
         if (old != null) {
             arena = owner;
             old.close();

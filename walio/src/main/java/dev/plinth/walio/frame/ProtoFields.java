@@ -13,8 +13,8 @@ import java.lang.foreign.ValueLayout;
  *         default -> {}
  *     } } }</pre>
  *
- * <p>One thread. {@link #reset} reuses the object for another message, so a scan allocates only
- * one.
+ * <p>Only one thread may use it. {@link #reset} reuses the object for another message, so a scan
+ * allocates only one.
  */
 public final class ProtoFields {
     private static final int WIRE_VARINT = 0;
@@ -40,7 +40,7 @@ public final class ProtoFields {
         reset(message, 0, message.byteSize());
     }
 
-    /** Restarts on a part of a segment. */
+    /** Starts again, on the message in this range of a memory segment. */
     public void reset(MemorySegment segment, long offset, long length) {
         message = segment;
         at = offset;
@@ -53,6 +53,7 @@ public final class ProtoFields {
             return false;
         }
         long tag = readVarint();
+        // A tag has 32 bits: the field number, which is never 0, and three bits for the wire type.
         if (tag >>> 3 == 0 || tag >>> 32 != 0) {
             throw new MalformedMessageException("illegal tag " + (tag >>> 3));
         }

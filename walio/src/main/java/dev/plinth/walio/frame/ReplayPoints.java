@@ -36,12 +36,15 @@ public final class ReplayPoints {
         }
     }
 
-    /** Call this with the offset of each hard state. */
+    /**
+     * Records the offset of the newest hard state, which a replay must not skip. Call this for each
+     * hard state.
+     */
     public void stateAt(long offset) {
         stateOffset = offset;
     }
 
-    /** Call this when another segment begins. */
+    /** Forgets all points. Call this when another segment begins. */
     public void clear() {
         points.clear();
         nextOffset = 0;

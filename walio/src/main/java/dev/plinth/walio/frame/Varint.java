@@ -9,6 +9,9 @@ public final class Varint {
 
     private Varint() {}
 
+    /**
+     * The number of bytes in the encoding of a value: one for every seven bits, and at least one.
+     */
     public static int size(long value) {
         return (Long.SIZE - Long.numberOfLeadingZeros(value | 1) + 6) / 7;
     }

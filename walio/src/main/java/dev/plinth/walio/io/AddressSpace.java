@@ -5,26 +5,31 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The limit on this process's address space, which {@code ulimit -v} and LimitAS set. */
+/** The limit on this process's address space, which {@code ulimit -v} and systemd's LimitAS set. */
 public final class AddressSpace {
-    private static final String NAME = "Max address space";
+    private static final String LIMIT_LABEL = "Max address space";
 
-    /** What the launcher leaves to the JVM besides its heap. */
+    /** The address space that the launcher sets aside for the JVM itself, without its heap. */
     private static final long JVM_BYTES = 768L << 20;
 
-    private static final long LIMIT_BYTES = read();
+    /** The limit; {@link Long#MAX_VALUE} if there is none, or if it cannot be read. */
+    private static final long LIMIT_BYTES = readSoftLimitBytes();
 
     private AddressSpace() {}
 
     /**
-     * How many bytes a file should map in advance, before it needs them. Under a limit, that is at
-     * most half of what the JVM leaves, because the heap and the key index need the rest.
+     * Returns how many of the wanted bytes a file may map before it needs them. Under a limit, that
+     * is at most half of the address space that remains beside the JVM itself, because the heap and
+     * the key index need the other half.
      */
     public static long affordableBytes(long wanted) {
         return Math.min(wanted, Math.max(0, LIMIT_BYTES - JVM_BYTES) / 2);
     }
 
-    /** The end of the message for a mapping that has failed; empty if there is no limit. */
+    /**
+     * Returns advice to append to the error message of a failed mapping; empty if there is no
+     * limit.
+     */
     static String advice() {
         return LIMIT_BYTES == Long.MAX_VALUE
                 ? ""
@@ -33,10 +38,11 @@ public final class AddressSpace {
                         + " MiB";
     }
 
-    private static long read() {
+    private static long readSoftLimitBytes() {
         try {
             String all = Files.readString(Path.of("/proc/self/limits"), StandardCharsets.US_ASCII);
-            String rest = all.substring(all.indexOf(NAME) + NAME.length()).stripLeading();
+            String rest =
+                    all.substring(all.indexOf(LIMIT_LABEL) + LIMIT_LABEL.length()).stripLeading();
             String soft = rest.substring(0, rest.indexOf(' '));
             return soft.equals("unlimited") ? Long.MAX_VALUE : Long.parseLong(soft);
         } catch (IOException | NumberFormatException | IndexOutOfBoundsException _) {

@@ -13,6 +13,7 @@ public enum Advice {
     /** This mapping's pages may be dropped. */
     DONT_NEED(4);
 
+    /** The value of Linux's {@code MADV_} constant. */
     final int value;
 
     Advice(int value) {

@@ -16,6 +16,7 @@ public enum AllocateMode {
     /** Free the blocks. The range reads as zeros, and the file's size stays the same. */
     PUNCH_HOLE(0x03);
 
+    /** The combination of Linux's {@code FALLOC_FL_} flags. */
     final int bits;
 
     AllocateMode(int bits) {

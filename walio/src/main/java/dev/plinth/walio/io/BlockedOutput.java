@@ -7,8 +7,9 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Ends a process whose standard output or error is no longer read. The JVM cannot do that: even
- * {@link Runtime#halt} first waits until the JVM's own log is written. Any thread.
+ * Detects that nobody reads the standard output or error of this process any more, and ends the
+ * process in that case. The JVM cannot end it then: even {@link Runtime#halt} first waits until the
+ * JVM's own log is written. Any thread may use this class.
  */
 public final class BlockedOutput {
     private static final int STANDARD_OUTPUT = 1;
@@ -27,13 +28,14 @@ public final class BlockedOutput {
 
     private static boolean isBlocked(int descriptor) {
         try (Arena arena = Arena.ofConfined()) {
-            // A struct pollfd.
-            MemorySegment wanted = arena.allocate(JAVA_INT, 2);
-            wanted.set(JAVA_INT, 0, descriptor);
-            wanted.set(JAVA_SHORT, Integer.BYTES, POLLOUT);
+            // A struct pollfd: the descriptor, and the event to wait for. For this one structure,
+            // poll returns 0 if no write has become possible in time.
+            MemorySegment pollfd = arena.allocate(JAVA_INT, 2);
+            pollfd.set(JAVA_INT, 0, descriptor);
+            pollfd.set(JAVA_SHORT, Integer.BYTES, POLLOUT);
             return (int)
                             CFunction.named("poll")
-                                    .callWith(wanted, wanted.address(), 1, PATIENCE_MILLIS, 0)
+                                    .callWith(pollfd, pollfd.address(), 1, PATIENCE_MILLIS, 0)
                     == 0;
         }
     }

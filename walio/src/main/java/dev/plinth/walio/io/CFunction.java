@@ -13,7 +13,8 @@ import java.lang.invoke.MethodHandle;
 import java.util.Optional;
 
 /**
- * A function of the C library that takes up to seven integers or pointers, and returns one.
+ * A function of the C library that takes up to seven integers or pointers, and returns an integer
+ * or a pointer.
  *
  * <p>All such functions share one method handle. The linker generates and compiles about a dozen
  * classes for each signature, at every start. One signature is enough on Linux for x86-64 and
@@ -25,7 +26,8 @@ import java.util.Optional;
  * between two Java calls. We never use {@code Linker.Option.critical}: nearly all of these calls
  * may block, and a blocked critical call stops the whole JVM at the next safepoint.
  *
- * <p>A call allocates nothing. Any thread; blocks the carrier thread.
+ * <p>A call allocates nothing. Any thread may make one, but a virtual thread blocks its carrier
+ * thread meanwhile.
  *
  * @param address where the function's code starts
  */
@@ -38,7 +40,10 @@ record CFunction(MemorySegment address) {
 
     private static final SymbolLookup LIBC = Linker.nativeLinker().defaultLookup();
 
-    /** The last argument is only for the linker, see {@link #callWith}. */
+    /**
+     * The handle for all functions. Its last argument is the memory that the pointers refer to. The
+     * function ignores it, but the linker checks it and keeps it alive during the call.
+     */
     private static final MethodHandle CALL =
             Linker.nativeLinker()
                     .downcallHandle(
@@ -54,9 +59,10 @@ record CFunction(MemorySegment address) {
                     () -> Arena.ofAuto().allocate(Linker.Option.captureStateLayout()));
 
     /**
-     * Tells the two supported processors apart.
+     * Returns true for arm64, and false for x86-64.
      *
-     * @throws UnsupportedOperationException for any other, whose system calls have other numbers
+     * @throws UnsupportedOperationException for any other processor, whose system calls have other
+     *     numbers
      */
     static boolean isArm(String processor) {
         return switch (processor) {

@@ -8,8 +8,8 @@ import java.util.Locale;
  * transaction, and on one of a member's loops it stops the member.
  *
  * <p>So check before a wrong value reaches a disk or a peer, where stopping is the smaller harm. Do
- * not check input, or figures that only inform. Take care while an entry is applied: all members
- * apply it, so a failure stops the whole cluster, and again after each restart.
+ * not check input, or figures that are only reported. Take care while an entry is applied: all
+ * members apply it, so a failure stops the whole cluster, and again after each restart.
  */
 public final class Check {
     private Check() {}

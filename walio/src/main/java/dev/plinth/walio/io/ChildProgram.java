@@ -23,8 +23,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A program that this process has started. Unlike {@link Process}, it tells a program that a signal
- * ended from one that exited with 128 plus the signal's number.
+ * A program that this process has started. Unlike {@link Process}, it can distinguish two ends: a
+ * signal has killed the program, or the program has exited with the code 128 plus a signal's
+ * number.
  *
  * @param pid its process id
  * @param output what it writes to its standard output; the caller closes it
@@ -80,7 +81,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                 Pipe errors = Pipe.open(file)) {
             try {
                 int pid =
-                        run(
+                        startProcess(
                                 file,
                                 words,
                                 environment,
@@ -100,7 +101,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
      */
     public static ChildProgram startAttached(
             Path file, List<byte[]> words, List<byte[]> environment) throws IOException {
-        int pid = run(file, words, environment, null);
+        int pid = startProcess(file, words, environment, /* redirection= */ null);
         return new ChildProgram(pid, InputStream.nullInputStream(), InputStream.nullInputStream());
     }
 
@@ -108,21 +109,25 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
     private record Redirection(int output, int errors) {}
 
     /**
-     * Starts a program and returns its process id. If {@code to} is null, it shares this process's
-     * output.
+     * Starts a program and returns its process id. If {@code redirection} is null, the program
+     * shares this process's output and reads from {@code /dev/null}.
      */
-    private static int run(
-            Path file, List<byte[]> words, List<byte[]> environment, @Nullable Redirection to)
+    private static int startProcess(
+            Path file,
+            List<byte[]> words,
+            List<byte[]> environment,
+            @Nullable Redirection redirection)
             throws IOException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment pid = arena.allocate(JAVA_INT);
-            MemorySegment variables = texts(arena, environment);
-            int error = spawn(arena, pid, file, words, variables, to);
+            MemorySegment variables = cStringArray(arena, environment);
+            int error = spawn(arena, pid, file, words, variables, redirection);
             if (error == ENOEXEC) {
+                // The kernel does not know the file's format, so run it as "sh FILE ARGUMENTS".
                 List<byte[]> script = new ArrayList<>(words);
                 script.set(0, bytes(file));
                 script.addFirst(bytes(Path.of("sh")));
-                error = spawn(arena, pid, Path.of("/bin/sh"), script, variables, to);
+                error = spawn(arena, pid, Path.of("/bin/sh"), script, variables, redirection);
             }
             if (error != 0) {
                 throw new PosixException("posix_spawn", file, error);
@@ -154,14 +159,17 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
         }
     }
 
-    /** Returns the error number; 0 if the program has started. */
+    /**
+     * Calls {@code posix_spawn}, which writes the process id to {@code pid}. Returns the error
+     * number; 0 if the program has started.
+     */
     private static int spawn(
             Arena arena,
             MemorySegment pid,
             Path file,
             List<byte[]> words,
             MemorySegment environment,
-            @Nullable Redirection to)
+            @Nullable Redirection redirection)
             throws IOException {
         MemorySegment actions = arena.allocate(STRUCTURE_BYTES, Long.BYTES);
         MemorySegment attributes = arena.allocate(STRUCTURE_BYTES, Long.BYTES);
@@ -170,7 +178,7 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                 function("posix_spawn_file_actions_adddup2", ADDRESS, JAVA_INT, JAVA_INT);
         try {
             var _ = (int) function("posix_spawn_file_actions_init", ADDRESS).invokeExact(actions);
-            if (to == null) {
+            if (redirection == null) {
                 MethodHandle open =
                         function(
                                 "posix_spawn_file_actions_addopen",
@@ -184,8 +192,8 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                                 open.invokeExact(
                                         actions, 0, arena.allocateFrom("/dev/null"), O_RDONLY, 0);
             } else {
-                var _ = (int) redirect.invokeExact(actions, to.output(), 1);
-                var _ = (int) redirect.invokeExact(actions, to.errors(), 2);
+                var _ = (int) redirect.invokeExact(actions, redirection.output(), 1);
+                var _ = (int) redirect.invokeExact(actions, redirection.errors(), 2);
             }
             // Restore the default action of SIGCHLD. If this process was started with that signal
             // ignored, the exit codes of its children would be lost.
@@ -195,18 +203,20 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                                             LIBC.findOrThrow("signal"),
                                             FunctionDescriptor.of(ADDRESS, JAVA_INT, ADDRESS))
                                     .invokeExact(SIGCHLD, MemorySegment.NULL);
-            // Java's sockets would stay open in the program. Older C libraries cannot prevent it.
+            // Close all descriptors from 3 on, or Java's sockets would stay open in the program.
+            // Older C libraries lack this function.
             String closeOthers = "posix_spawn_file_actions_addclosefrom_np";
             if (LIBC.find(closeOthers).isPresent()) {
                 var _ = (int) function(closeOthers, ADDRESS, JAVA_INT).invokeExact(actions, 3);
             }
-            // Java's threads block some signals, and a program inherits that.
+            // Unblock all signals. Java's threads block some, and the program would inherit that.
             var _ = (int) function("posix_spawnattr_init", ADDRESS).invokeExact(attributes);
             var _ =
                     (int)
                             function("posix_spawnattr_setsigmask", ADDRESS, ADDRESS)
                                     .invokeExact(attributes, noSignals);
-            // The launcher ignores many signals, and a program would inherit that too.
+            // Restore the default actions. Plinth's launcher script ignores many signals, and the
+            // program would inherit that too.
             MemorySegment defaults = arena.allocate(STRUCTURE_BYTES, Long.BYTES);
             defaults.set(JAVA_LONG, 0, ALL_BUT_HUP_AND_INT);
             var _ =
@@ -229,10 +239,10 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                                             ADDRESS)
                                     .invokeExact(
                                             pid,
-                                            text(arena, bytes(file)),
+                                            cString(arena, bytes(file)),
                                             actions,
                                             attributes,
-                                            texts(arena, words),
+                                            cStringArray(arena, words),
                                             environment);
             var _ =
                     (int)
@@ -248,17 +258,17 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
         return file.toString().getBytes(StandardCharsets.UTF_8);
     }
 
-    private static MemorySegment text(Arena arena, byte[] bytes) {
-        MemorySegment text = arena.allocate(bytes.length + 1L);
-        MemorySegment.copy(bytes, 0, text, JAVA_BYTE, 0, bytes.length);
-        return text;
+    private static MemorySegment cString(Arena arena, byte[] bytes) {
+        MemorySegment cString = arena.allocate(bytes.length + 1L);
+        MemorySegment.copy(bytes, 0, cString, JAVA_BYTE, 0, bytes.length);
+        return cString;
     }
 
-    /** An array of pointers to texts. It ends with a null pointer. */
-    private static MemorySegment texts(Arena arena, List<byte[]> all) {
+    /** Allocates an array of pointers to C strings. It ends with a null pointer. */
+    private static MemorySegment cStringArray(Arena arena, List<byte[]> all) {
         MemorySegment pointers = arena.allocate(ADDRESS, all.size() + 1L);
         for (int i = 0; i < all.size(); i++) {
-            pointers.setAtIndex(ADDRESS, i, text(arena, all.get(i)));
+            pointers.setAtIndex(ADDRESS, i, cString(arena, all.get(i)));
         }
         return pointers;
     }
@@ -268,6 +278,10 @@ public record ChildProgram(int pid, InputStream output, InputStream errors) {
                 LIBC.findOrThrow(name), FunctionDescriptor.of(JAVA_INT, arguments));
     }
 
+    /**
+     * Returns a failure that is an {@link IOException}, for the caller to throw. Any other failure
+     * is thrown here, unchecked.
+     */
     private static IOException unexpected(Throwable failure) {
         return switch (failure) {
             case IOException e -> e;

@@ -1,6 +1,6 @@
 package dev.plinth.walio.io;
 
-/** A source of time. Any thread. */
+/** A source of time, which tests can replace. Any thread may use it. */
 public interface Clock {
     /** Nanoseconds since an arbitrary start. Never goes backwards. */
     long monotonicNanos();

@@ -12,10 +12,14 @@ import java.nio.file.Path;
 /**
  * Tells how many sectors all programs together have read from a block device. The kernel counts a
  * read before anybody can see its bytes. So while the count stays the same, no page has come from
- * the device into the page cache, and pages that were verified need no new check. Any thread.
+ * the device into the page cache, and pages that were verified need no new check. Any thread may
+ * use this class.
  */
 final class DeviceReadCounter implements AutoCloseable {
-    /** In the device's {@code stat}, the sectors follow the finished and the merged reads. */
+    /**
+     * The sectors read are the third number in the device's {@code stat} file, after the counts of
+     * finished and merged reads.
+     */
     private static final int SECTORS_FIELD = 3;
 
     /** Enough for three numbers of 64 bits. */
@@ -28,20 +32,22 @@ final class DeviceReadCounter implements AutoCloseable {
     private final MemorySegment text = Arena.ofAuto().allocate(TEXT_BYTES);
     private int fd = NOT_OPENED;
 
-    /** Takes the device's folder in {@code /sys}, which need not exist. */
+    /**
+     * Creates a counter for the device with this folder in {@code /sys}. The folder need not exist.
+     */
     DeviceReadCounter(Path device) {
         this.device = device;
     }
 
-    /** For the device that holds a file. */
+    /** Creates a counter for the device that holds a file. */
     static DeviceReadCounter below(FileStatus file) {
         return new DeviceReadCounter(
                 Path.of("/sys/dev/block", file.deviceMajor() + ":" + file.deviceMinor()));
     }
 
     /**
-     * The count, or {@link Mapping#UNKNOWN}. A mounted device has been read, so a count of zero
-     * also means that nobody counts.
+     * Returns the count, or {@link Mapping#UNKNOWN}, which is 0. A real count is never 0, because a
+     * mounted device has been read.
      */
     synchronized long sectors() {
         if (fd == NOT_OPENED) {
@@ -52,6 +58,7 @@ final class DeviceReadCounter implements AutoCloseable {
         }
         long length = LinuxCalls.pread(fd, text, TEXT_BYTES, 0);
         int fields = 0;
+        // The number whose digits are being parsed; -1 between two numbers.
         long number = -1;
         for (long at = 0; at < length; at++) {
             int digit = text.get(JAVA_BYTE, at) - '0';
@@ -67,7 +74,10 @@ final class DeviceReadCounter implements AutoCloseable {
         return Mapping.UNKNOWN;
     }
 
-    /** An administrator can stop the count. A partition has that switch in its disk's folder. */
+    /**
+     * Whether the kernel keeps statistics for the device, which an administrator can switch off.
+     * For a partition, that switch is in its disk's folder.
+     */
     private boolean isCounting() {
         Path disk = Files.exists(device.resolve("partition")) ? device.resolve("..") : device;
         try {
@@ -80,7 +90,7 @@ final class DeviceReadCounter implements AutoCloseable {
     private int open() {
         try (Arena call = Arena.ofConfined()) {
             MemorySegment name = call.allocateFrom(device.resolve("stat").toString());
-            return LinuxCalls.open(name, LinuxCalls.O_RDONLY | LinuxCalls.O_CLOEXEC, 0);
+            return LinuxCalls.open(name, LinuxCalls.O_RDONLY | LinuxCalls.O_CLOEXEC, /* mode= */ 0);
         }
     }
 

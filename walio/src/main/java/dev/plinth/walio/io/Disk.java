@@ -6,7 +6,7 @@ import java.util.List;
 
 /**
  * File system operations for the log and the page store, which tests replace with a simulated disk.
- * Any thread.
+ * Any thread may call them.
  *
  * <p>Created, renamed or removed names are durable only after {@link #syncDirectory} on their
  * directory, and contents only after a sync of the file. The simulated disk enforces this. Errors

@@ -82,7 +82,7 @@ public interface DiskFile extends AutoCloseable {
      * sync.
      *
      * @return false, and nothing has changed, if the kernel, the file system or the device cannot
-     *     do that
+     *     do that. The default implementation always returns false
      */
     default boolean writeZeroes(long position, long length) throws IOException {
         return false;
@@ -101,7 +101,8 @@ public interface DiskFile extends AutoCloseable {
      * Whether only this descriptor keeps the file alive: it has no name, and no process has opened
      * or mapped it through another descriptor. Truncating it then does only what closing would.
      *
-     * @throws PosixException if that cannot be known, as on a network or overlay file system
+     * @throws PosixException if that cannot be known, as on a network or overlay file system. The
+     *     default implementation always throws
      */
     default boolean isLastReference() throws IOException {
         throw new PosixException("fcntl", path(), Errno.EOPNOTSUPP.number());
@@ -115,7 +116,8 @@ public interface DiskFile extends AutoCloseable {
 
     /**
      * Whether this process has a {@code flock} on the file, through any descriptor. False if that
-     * cannot be known. This looks at all of the process's descriptors, so call it rarely.
+     * cannot be known. This looks at all of the process's descriptors, so call it rarely. The
+     * default implementation returns false.
      */
     default boolean isFlockedByThisProcess() throws IOException {
         return false;
@@ -143,7 +145,7 @@ public interface DiskFile extends AutoCloseable {
      * {@link InternalError}.
      *
      * @throws PosixException with {@link Errno#EOPNOTSUPP} unless the file system is known to need
-     *     no new space when data is overwritten
+     *     no new space when data is overwritten. The default implementation always throws
      */
     default Mapping mapForOverwriting(long length) throws IOException {
         throw new PosixException("mmap", path(), Errno.EOPNOTSUPP.number());

@@ -26,8 +26,8 @@ public final class EndBySignal {
     private EndBySignal() {}
 
     /**
-     * Call this while the process is ending. If the signal arrives again, it ends the process
-     * immediately.
+     * Arranges that the signal is raised when the process exits. Call this while the process is
+     * ending. If the signal arrives again, it ends the process immediately.
      *
      * @param number the signal's number
      * @return false if the C library refused; the process then exits with Java's exit code
@@ -39,6 +39,7 @@ public final class EndBySignal {
             MemorySegment raise = LIBC.findOrThrow("raise");
             // A null pointer restores the default action in place of Java's handler.
             var _ = (MemorySegment) signal.invokeExact(number, MemorySegment.NULL);
+            // Registers raise(number) as an exit handler of the C library.
             return (int) atExit.invokeExact(raise, (long) number, MemorySegment.NULL) == 0;
         } catch (Throwable e) {
             if (e instanceof VirtualMachineError error) {

@@ -14,8 +14,9 @@ import java.util.Set;
  */
 final class FileReferences {
     /**
-     * Ext4, XFS, Btrfs and tmpfs. Elsewhere, the kernel may not see all users: those on other
-     * machines, or the mappings of the file below an overlay.
+     * The type numbers that {@code statfs} reports for ext4, XFS, Btrfs and tmpfs. On other file
+     * systems, the kernel may not see all users: those on other machines, or the mappings of the
+     * file below an overlay.
      */
     private static final Set<Long> LOCAL_TYPES =
             Set.of(0xEF53L, 0x5846_5342L, 0x9123_683EL, 0x0102_1994L);
@@ -30,7 +31,7 @@ final class FileReferences {
 
     /**
      * Whether the file has no name and no other user. The test for other users is to take a write
-     * lease, and to release it at once.
+     * lease of the kernel ({@code F_SETLEASE}), and to release it at once.
      */
     static boolean isLast(int fd, Path path) throws PosixException {
         try (Arena arena = Arena.ofConfined()) {
@@ -44,6 +45,8 @@ final class FileReferences {
                     "statx",
                     path,
                     LinuxCalls.statx(fd, noName, LinuxCalls.AT_EMPTY_PATH, STATX_NLINK, status));
+            // The first field says whether the kernel has reported the number of names. That number
+            // must be 0.
             if ((status.get(JAVA_INT, 0) & STATX_NLINK) == 0
                     || status.get(JAVA_INT, STATX_NLINK_OFFSET) != 0) {
                 return false;

@@ -13,7 +13,8 @@ package dev.plinth.walio.io;
  * @param deviceMinor minor number of that device
  * @param directMemoryAlignment required alignment of memory buffers for direct I/O, in bytes; 0 if
  *     the file does not support {@link OpenFlag#DIRECT}, -1 if the kernel does not say
- * @param directOffsetAlignment the same for file offsets and lengths
+ * @param directOffsetAlignment required alignment of file offsets and lengths for direct I/O, in
+ *     bytes; 0 and -1 mean the same as for {@code directMemoryAlignment}
  */
 public record FileStatus(
         Kind kind,
@@ -43,7 +44,7 @@ public record FileStatus(
                 : Math.max(directMemoryAlignment, directOffsetAlignment);
     }
 
-    /** Whether both belong to the same file, whatever its name. */
+    /** Whether this status and the other one belong to the same file, whatever its name. */
     public boolean isSameFile(FileStatus other) {
         return inode == other.inode
                 && deviceMajor == other.deviceMajor

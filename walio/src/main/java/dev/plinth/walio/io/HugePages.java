@@ -4,9 +4,9 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Native memory in transparent huge pages, for the source of large direct writes. The kernel hands
- * such a write to the device as a list of physically contiguous pieces. In ordinary memory, a
- * megabyte can have 256 of them, and may need two requests. In a huge page, it has one.
+ * Allocates native memory in transparent huge pages, for the source of large direct writes. The
+ * kernel hands such a write to the device as a list of physically contiguous pieces. In ordinary
+ * memory, a megabyte can have 256 of them, and may need two requests. In a huge page, it has one.
  *
  * <p>If the kernel has no huge page to give, or is told not to use them, the memory consists of
  * ordinary pages. The same holds if this process cannot call Linux, because a log on another {@link
@@ -31,7 +31,8 @@ public final class HugePages {
      * @param bytes positive
      */
     public static MemorySegment allocate(Arena arena, long bytes) {
-        // Older kernels do not align a mapping to a huge page. The spare part is never touched.
+        // Older kernels do not align a mapping to a huge page, so map one page more and align the
+        // start. The spare part is never touched.
         long mapped = Math.addExact(bytes, BYTES);
         long address = map(mapped);
         if (address == LinuxCalls.MAP_FAILED) {
@@ -45,7 +46,8 @@ public final class HugePages {
 
     private static long map(long bytes) {
         try {
-            return LinuxCalls.mmap(bytes, PROT_READ_WRITE, MAP_PRIVATE_ANONYMOUS, -1, 0);
+            return LinuxCalls.mmap(
+                    bytes, PROT_READ_WRITE, MAP_PRIVATE_ANONYMOUS, /* fd= */ -1, /* position= */ 0);
         } catch (LinkageError _) {
             // This is another system or processor, or the JVM denies native access.
             return LinuxCalls.MAP_FAILED;

@@ -8,9 +8,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each method returns the function's result. After -1 (or {@link #MAP_FAILED}), {@link #errno}
  * returns the error number for the calling thread. Two segments in one call must be from the same
- * arena.
+ * arena. The calls of {@link CFunction} have a fixed number of arguments, so unused ones are 0. The
+ * first argument of {@code callWith} is not an argument of the C function: it is the memory that
+ * must stay alive during the call.
  *
- * <p>A call costs about 0.2 µs and allocates nothing. Any thread; blocks the carrier thread.
+ * <p>A call costs about 0.2 µs and allocates nothing. Any thread may make one, but a virtual thread
+ * blocks its carrier thread meanwhile.
  */
 final class LinuxCalls {
     static final int O_RDONLY = 0;
@@ -85,7 +88,7 @@ final class LinuxCalls {
     private static final CFunction RENAME = CFunction.named("rename");
     private static final CFunction SYSCALL = CFunction.named("syscall");
 
-    /** Older C libraries lack it. */
+    /** Null if the C library is too old to have this function. */
     private static final @Nullable CFunction PWRITEV2 = CFunction.find("pwritev2").orElse(null);
 
     private LinuxCalls() {}
@@ -154,7 +157,10 @@ final class LinuxCalls {
         return (int) FTRUNCATE.call(fd, size, 0, 0);
     }
 
-    /** Unlike the others, this function returns the error number itself. */
+    /**
+     * Calls {@code posix_fadvise}, unless a seccomp filter would kill the process for it. Unlike
+     * the other methods, this one returns the error number itself, or 0.
+     */
     static int fadvise(int fd, long position, long length, int advice) {
         return OptionalCall.FADVISE.isSafe()
                 ? (int) FADVISE.call(fd, position, length, advice)
@@ -162,6 +168,7 @@ final class LinuxCalls {
     }
 
     static int syncFileRange(int fd, long position, long length, int flags) {
+        // If a seccomp filter would kill the process for this call, fail with EPERM instead.
         return OptionalCall.SYNC_FILE_RANGE.isSafe()
                 ? (int) SYNC_FILE_RANGE.call(fd, position, length, flags)
                 : CFunction.refuse();

@@ -15,8 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The machine's file system, through Linux system calls on x86-64 and aarch64. Stateless. Any
- * thread, but prefer platform threads: a call may block its carrier thread.
+ * The machine's file system, through Linux system calls on x86-64 and aarch64. It has no state. Any
+ * thread may use it, but prefer platform threads: a call may block its carrier thread.
  */
 public final class LinuxDisk implements Disk {
     private static final int S_IFMT = 0170000;
@@ -44,7 +44,8 @@ public final class LinuxDisk implements Disk {
     }
 
     /** Opens a file that has another name in messages. */
-    static DiskFile open(Path path, Path shown, int mode, OpenFlag... flags) throws IOException {
+    static DiskFile open(Path path, Path pathInMessages, int mode, OpenFlag... flags)
+            throws IOException {
         int bits = LinuxCalls.O_CLOEXEC;
         boolean read = false;
         boolean write = false;
@@ -63,10 +64,10 @@ public final class LinuxDisk implements Disk {
         if (direct) {
             bits |= LinuxCalls.O_DIRECT;
         }
-        return new LinuxFile(shown, descriptor(path, bits, mode), direct);
+        return new LinuxFile(pathInMessages, openDescriptor(path, bits, mode), direct);
     }
 
-    private static int descriptor(Path path, int bits, int mode) throws PosixException {
+    private static int openDescriptor(Path path, int bits, int mode) throws PosixException {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment name = cString(arena, path);
             while (true) {
@@ -90,24 +91,27 @@ public final class LinuxDisk implements Disk {
     public void syncDirectory(Path path) throws IOException {
         int fd;
         try {
-            fd = descriptor(path, LinuxCalls.O_DIRECTORY | LinuxCalls.O_CLOEXEC, 0);
+            fd = openDescriptor(path, LinuxCalls.O_DIRECTORY | LinuxCalls.O_CLOEXEC, /* mode= */ 0);
         } catch (PosixException e) {
             if (e.errno() != Errno.EACCES) {
                 throw e;
             }
-            // We may write to this directory but not read it, so fsync cannot get a descriptor.
+            // We may write to this directory but not read it, so there is no descriptor for fsync.
+            // Sync all file systems instead.
             LinuxCalls.sync();
             return;
         }
-        try (LinuxFile directory = new LinuxFile(path, fd, false)) {
+        try (LinuxFile directory = new LinuxFile(path, fd, /* direct= */ false)) {
             directory.fsync();
         }
     }
 
     @Override
     public List<String> list(Path directory) throws IOException {
-        int fd = descriptor(directory, LinuxCalls.O_DIRECTORY | LinuxCalls.O_CLOEXEC, 0);
-        try (LinuxFile open = new LinuxFile(directory, fd, false);
+        int fd =
+                openDescriptor(
+                        directory, LinuxCalls.O_DIRECTORY | LinuxCalls.O_CLOEXEC, /* mode= */ 0);
+        try (LinuxFile open = new LinuxFile(directory, fd, /* direct= */ false);
                 Arena arena = Arena.ofConfined()) {
             MemorySegment buffer = arena.allocate(DIRENT_BUFFER_BYTES, Long.BYTES);
             List<String> names = new ArrayList<>();
@@ -159,7 +163,7 @@ public final class LinuxDisk implements Disk {
     @Override
     public FileStatus status(Path path) throws IOException {
         try (Arena arena = Arena.ofConfined()) {
-            return statx(arena, path, LinuxCalls.AT_FDCWD, cString(arena, path), 0);
+            return statx(arena, path, LinuxCalls.AT_FDCWD, cString(arena, path), /* flags= */ 0);
         }
     }
 
@@ -169,7 +173,7 @@ public final class LinuxDisk implements Disk {
             MemorySegment buffer = arena.allocate(STATUS_BYTES_MAX, Long.BYTES);
             check("statfs", path, LinuxCalls.statfs(cString(arena, path), buffer));
             // struct statfs: f_type 0, f_bsize 8, f_blocks 16, f_bfree 24, f_bavail 32, f_frsize
-            // 72, f_flags 80.
+            // 72, f_flags 80 (bit 0 means read-only).
             long blockSize = buffer.get(JAVA_LONG, 8);
             long fragmentSize = buffer.get(JAVA_LONG, 72);
             long unit = fragmentSize > 0 ? fragmentSize : blockSize;
@@ -206,6 +210,7 @@ public final class LinuxDisk implements Disk {
         check("statx", path, result);
         // struct statx: stx_mask 0, stx_mode 28, stx_ino 32, stx_size 40, stx_blocks 48,
         // stx_dev_major 136, stx_dev_minor 140, stx_dio_mem_align 152, stx_dio_offset_align 156.
+        // stx_blocks counts units of 512 bytes.
         int mode = Short.toUnsignedInt(buffer.get(JAVA_SHORT, 28));
         FileStatus.Kind kind =
                 switch (mode & S_IFMT) {
@@ -228,8 +233,8 @@ public final class LinuxDisk implements Disk {
     }
 
     /**
-     * The bytes of a path. One that comes from a link or a listing may not be UTF-8. Its text then
-     * has replacement characters and names another file, but its URI has the exact bytes.
+     * The bytes of a path. A path that comes from a link or a listing may not be UTF-8. Its text
+     * then has replacement characters and names another file, but its URI has the exact bytes.
      */
     private static byte[] bytes(Path path) {
         String text = path.toString();

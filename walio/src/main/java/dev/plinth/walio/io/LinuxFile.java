@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** An open Linux file descriptor. Any thread; see {@link DiskFile}. */
+/** An open Linux file descriptor. Any thread may use it; {@link DiskFile} describes the methods. */
 final class LinuxFile implements DiskFile {
     private static final int CLOSED = -1;
 
@@ -29,10 +29,15 @@ final class LinuxFile implements DiskFile {
     /** What {@code statfs} reports for ext2 to ext4. */
     private static final long EXT4_TYPE = 0xef53;
 
+    /** The size of struct iovec: an address and a length, of 8 bytes each. */
     private static final int IOVEC_BYTES = 16;
+
     private static final int IOVEC_COUNT_MAX = 1024;
 
-    /** struct flock of 64-bit Linux: l_type 0, l_whence 2, l_start 8, l_len 16, l_pid 24. */
+    /**
+     * The size of struct flock on 64-bit Linux, whose offsets are: l_type 0, l_whence 2, l_start 8,
+     * l_len 16, l_pid 24.
+     */
     private static final int FLOCK_BYTES = 32;
 
     /** One iovec per thread for a commit's write, so that a commit allocates nothing. */
@@ -43,7 +48,10 @@ final class LinuxFile implements DiskFile {
     private final boolean direct;
     private final AtomicInteger descriptor;
 
-    /** Saves asking for the type of the file system before each durable write. */
+    /**
+     * Whether the file system is already known to honour {@code RWF_DSYNC}. This saves asking for
+     * its type before each durable write.
+     */
     private volatile boolean isDsyncTrusted;
 
     LinuxFile(Path path, int descriptor, boolean direct) {
@@ -85,7 +93,7 @@ final class LinuxFile implements DiskFile {
             long length = Math.min(size - done, TRANSFER_MAX);
             long n = LinuxCalls.pwrite(fd(), source.asSlice(done), length, position + done);
             if (n >= 0) {
-                done += progress("pwrite", n, length, position + done);
+                done += completedBytes("pwrite", n, length, position + done);
             } else {
                 failUnlessInterrupted("pwrite", length, position + done);
             }
@@ -98,12 +106,16 @@ final class LinuxFile implements DiskFile {
         long at = position;
         while (from < sources.size()) {
             int to = Math.min(sources.size(), from + IOVEC_COUNT_MAX);
-            at += gather(sources.subList(from, to), at);
+            at += writeGathered(sources.subList(from, to), at);
             from = to;
         }
     }
 
-    private long gather(List<MemorySegment> sources, long position) throws IOException {
+    /**
+     * Writes up to {@link #IOVEC_COUNT_MAX} sources, in one call if possible. Returns their total
+     * size.
+     */
+    private long writeGathered(List<MemorySegment> sources, long position) throws IOException {
         long total = 0;
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment vectors = arena.allocate((long) sources.size() * IOVEC_BYTES, Long.BYTES);
@@ -117,13 +129,13 @@ final class LinuxFile implements DiskFile {
             long n;
             while ((n = LinuxCalls.pwritev(fd(), vectors, sources.size(), position)) < 0) {
                 if (LinuxCalls.isRefusal(LinuxCalls.errno())) {
-                    writeRest(sources, position, 0);
+                    writeRest(sources, position, /* done= */ 0);
                     return total;
                 }
                 failUnlessInterrupted("pwritev", total, position);
             }
             if (n < total) {
-                writeRest(sources, position, progress("pwritev", n, total, position));
+                writeRest(sources, position, completedBytes("pwritev", n, total, position));
             }
             return total;
         }
@@ -155,9 +167,11 @@ final class LinuxFile implements DiskFile {
         while (done < length) {
             vector.set(JAVA_LONG, 0, source.address() + offsetInSource + done);
             vector.set(JAVA_LONG, 8, Math.min(length - done, TRANSFER_MAX));
-            long n = LinuxCalls.pwritev2(fd(), vector, 1, position + done, LinuxCalls.RWF_DSYNC);
+            long n =
+                    LinuxCalls.pwritev2(
+                            fd(), vector, /* count= */ 1, position + done, LinuxCalls.RWF_DSYNC);
             if (n >= 0) {
-                done += progress("pwritev2", n, length - done, position + done);
+                done += completedBytes("pwritev2", n, length - done, position + done);
             } else {
                 failIfRefused("pwritev2");
                 failUnlessInterrupted("pwritev2", length - done, position + done);
@@ -192,7 +206,7 @@ final class LinuxFile implements DiskFile {
     }
 
     /** How many transferred bytes to count as done, so that the next part starts aligned. */
-    private long progress(String call, long transferred, long wanted, long position)
+    private long completedBytes(String call, long transferred, long wanted, long position)
             throws PosixException {
         if (transferred == wanted) {
             return transferred;
@@ -233,8 +247,8 @@ final class LinuxFile implements DiskFile {
      * Whether an error of {@code sync_file_range} only means that the call is unsupported or
      * forbidden, and can be ignored. Other errors must be thrown: they may report a failed write,
      * which the next sync does not report again. A permission error can come from a sandbox or from
-     * a failed write on a network file system. Only a sandbox gives the same error for a descriptor
-     * that does not exist.
+     * a failed write on a network file system. To tell these apart, this repeats the call with an
+     * invalid descriptor, for which only a sandbox gives the same error.
      */
     private static boolean isSyncRangeRefused(int errno, int flags) {
         return errno == Errno.ENOSYS.number()
@@ -305,7 +319,7 @@ final class LinuxFile implements DiskFile {
 
     @Override
     public boolean tryLock(LockKind kind) throws IOException {
-        while (setLock(kind, false) < 0) {
+        while (setLock(kind, /* wait= */ false) < 0) {
             int errno = LinuxCalls.errno();
             if (errno == Errno.EAGAIN.number() || errno == Errno.EACCES.number()) {
                 return false;
@@ -317,7 +331,7 @@ final class LinuxFile implements DiskFile {
 
     @Override
     public void lock(LockKind kind) throws IOException {
-        while (setLock(kind, true) < 0) {
+        while (setLock(kind, /* wait= */ true) < 0) {
             LinuxDisk.failUnlessInterrupted("lock", path);
         }
     }
@@ -350,7 +364,7 @@ final class LinuxFile implements DiskFile {
             case FLOCK_SHARED -> LinuxCalls.flock(fd(), LinuxCalls.LOCK_SH | noWait);
             case FLOCK_EXCLUSIVE -> LinuxCalls.flock(fd(), LinuxCalls.LOCK_EX | noWait);
             case OFD_EXCLUSIVE ->
-                    descriptionLock(
+                    setOfdLock(
                             wait ? LinuxCalls.F_OFD_SETLKW : LinuxCalls.F_OFD_SETLK,
                             LinuxCalls.F_WRLCK);
         };
@@ -360,14 +374,18 @@ final class LinuxFile implements DiskFile {
     public void unlock(LockKind kind) throws IOException {
         int result =
                 kind == LockKind.OFD_EXCLUSIVE
-                        ? descriptionLock(LinuxCalls.F_OFD_SETLK, LinuxCalls.F_UNLCK)
+                        ? setOfdLock(LinuxCalls.F_OFD_SETLK, LinuxCalls.F_UNLCK)
                         : LinuxCalls.flock(fd(), LinuxCalls.LOCK_UN);
         if (result < 0) {
             throw new PosixException("unlock", path, LinuxCalls.errno());
         }
     }
 
-    private int descriptionLock(int command, short type) {
+    /**
+     * Sets or releases an open file description (OFD) lock on the whole file. Returns the result of
+     * the system call.
+     */
+    private int setOfdLock(int command, short type) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment lock = arena.allocate(FLOCK_BYTES, Long.BYTES);
             lock.set(JAVA_SHORT, 0, type);
@@ -376,7 +394,7 @@ final class LinuxFile implements DiskFile {
                 return result;
             }
         }
-        // Where these locks do not exist, etcd uses flock too, so the two still exclude each other.
+        // Where OFD locks do not exist, etcd uses flock too, so the two still exclude each other.
         int noWait = command == LinuxCalls.F_OFD_SETLK ? LinuxCalls.LOCK_NB : 0;
         return LinuxCalls.flock(
                 fd(),
@@ -385,16 +403,17 @@ final class LinuxFile implements DiskFile {
 
     @Override
     public Mapping map(long position, long length, boolean populate) throws IOException {
-        return mmap(position, length, populate, false);
+        return mmap(position, length, populate, /* writable= */ false);
     }
 
     @Override
     public Mapping mapForOverwriting(long length) throws IOException {
-        // Most others may share blocks between files, or write every change to a new place.
+        // Only ext4 qualifies. Most other file systems may share blocks between files, or write
+        // every change to a new place.
         if (fileSystemType() != EXT4_TYPE) {
             throw new PosixException("mmap", path, Errno.EOPNOTSUPP.number());
         }
-        return mmap(0, length, false, true);
+        return mmap(/* position= */ 0, length, /* populate= */ false, /* writable= */ true);
     }
 
     private Mapping mmap(long position, long length, boolean populate, boolean writable)
@@ -448,7 +467,10 @@ final class LinuxFile implements DiskFile {
         }
     }
 
-    /** Reports every kind of refusal with the one error for which callers have a fallback. */
+    /**
+     * Throws EOPNOTSUPP if the last error means that the kernel lacks the call or a sandbox forbids
+     * it. That is the error for which callers have a fallback.
+     */
     private void failIfRefused(String call) throws PosixException {
         int errno = LinuxCalls.errno();
         if (LinuxCalls.isRefusal(errno)) {

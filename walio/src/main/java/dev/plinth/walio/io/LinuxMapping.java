@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** A mapping made by {@code mmap(2)}. Closing its arena unmaps it. Any thread. */
+/** A mapping made by {@code mmap(2)}. Closing its arena unmaps it. Any thread may use it. */
 final class LinuxMapping implements Mapping {
     private static final long PAGE = LinuxCalls.getpagesize();
 
@@ -54,20 +54,23 @@ final class LinuxMapping implements Mapping {
         List<Range> ranges = new ArrayList<>();
         try (Arena call = Arena.ofConfined()) {
             MemorySegment cached = call.allocate(Math.ceilDiv(bytes, PAGE));
+            // If the call fails, nothing is known, and the result is empty.
             if (LinuxCalls.mincore(address + start, bytes, cached) < 0) {
                 return ranges;
             }
-            long first = 0;
+            // mincore gives one byte per page, whose lowest bit means cached. A cached page, or the
+            // end, closes the current run of uncached pages.
+            long firstUncached = 0;
             for (long page = 0; page <= cached.byteSize(); page++) {
                 if (page == cached.byteSize()
                         || (cached.get(ValueLayout.JAVA_BYTE, page) & 1) != 0) {
-                    if (first < page) {
+                    if (firstUncached < page) {
                         ranges.add(
                                 new Range(
-                                        start + first * PAGE,
-                                        Math.min(page * PAGE, bytes) - first * PAGE));
+                                        start + firstUncached * PAGE,
+                                        Math.min(page * PAGE, bytes) - firstUncached * PAGE));
                     }
-                    first = page + 1;
+                    firstUncached = page + 1;
                 }
             }
         }

@@ -16,7 +16,7 @@ import java.util.Set;
  * succeeds, and the next power loss brings the old bytes back. A newly started process cannot
  * recognise such a page, and its predecessor may have had no chance to leave a note. So before we
  * rely on another process's last writes, we compare them with the device and write again what it
- * lacks. That marks the pages dirty, and a successful sync then counts.
+ * lacks. That marks the pages dirty, so that a successful sync then really makes them durable.
  *
  * <p>Rewriting the same bytes is always safe. After a crash, a sector contains either the bytes
  * from before the failed write or the bytes we read, and both outcomes were already possible.
@@ -32,13 +32,17 @@ public final class LostPages {
     private static final int ALIGNMENT = 1 << 16;
 
     /**
-     * Errors that do not stop us. Either the directory is read-only, so no one could have changed
-     * it, or the disk is full, which must not prevent a start.
+     * The errors that {@link #restoreNames} ignores when it creates its temporary file. Either the
+     * directory is read-only, so no one could have changed it, or the disk is full, which must not
+     * prevent a start.
      */
     private static final Set<Errno> TOLERATED =
             EnumSet.of(Errno.EACCES, Errno.EPERM, Errno.EROFS, Errno.ENOSPC, Errno.EDQUOT);
 
-    /** A temporary file. A crash may leave it behind; it is harmless. */
+    /**
+     * The name of the temporary file of {@link #restoreNames}. A crash may leave it behind; it is
+     * harmless.
+     */
     private static final String PROBE = ".touch";
 
     private LostPages() {}
@@ -68,6 +72,8 @@ public final class LostPages {
             }
             if (written > 0) {
                 file.fdatasync();
+                // Without direct reads, everything was rewritten as a precaution, which proves no
+                // failure.
                 if (device.isReadable()) {
                     LOG.log(
                             System.Logger.Level.WARNING,
@@ -118,12 +124,15 @@ public final class LostPages {
 
         static Device of(Disk disk, Path path) throws IOException {
             try {
-                return new Device(disk.open(path, 0, OpenFlag.READ, OpenFlag.DIRECT), true);
+                return new Device(
+                        disk.open(path, /* mode= */ 0, OpenFlag.READ, OpenFlag.DIRECT),
+                        /* isReadable= */ true);
             } catch (PosixException e) {
                 if (e.errno() != Errno.EINVAL && e.errno() != Errno.EOPNOTSUPP) {
                     throw e;
                 }
-                return new Device(disk.open(path, 0, OpenFlag.READ), false);
+                return new Device(
+                        disk.open(path, /* mode= */ 0, OpenFlag.READ), /* isReadable= */ false);
             }
         }
 

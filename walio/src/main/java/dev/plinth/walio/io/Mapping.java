@@ -24,7 +24,7 @@ public interface Mapping extends AutoCloseable {
      * The caller must close the scope before the mapping.
      */
     default MemorySegment segment(Arena scope) {
-        return segment().reinterpret(scope, null);
+        return segment().reinterpret(scope, /* cleanup= */ null);
     }
 
     /** {@code madvise} for a part of the mapping. The start is rounded down to a page boundary. */
@@ -41,7 +41,10 @@ public interface Mapping extends AutoCloseable {
         return List.of();
     }
 
-    /** A number that grows whenever any program reads from the device that holds the file. */
+    /**
+     * A number that grows whenever any program reads from the device that holds the file; {@link
+     * #UNKNOWN} if it cannot be read.
+     */
     default long deviceReads() {
         return UNKNOWN;
     }
@@ -49,7 +52,10 @@ public interface Mapping extends AutoCloseable {
     /** {@code mlock}: keeps a part of the mapping in memory. */
     void lockInMemory(long offset, long length) throws IOException;
 
-    /** {@code munlock}: undoes {@link #lockInMemory}. By default, only {@link #close} does. */
+    /**
+     * {@code munlock}: undoes {@link #lockInMemory}. The default implementation does nothing, so
+     * that the pages stay locked until {@link #close}.
+     */
     default void unlock(long offset, long length) throws IOException {}
 
     /** Unmaps. Closing twice does nothing. */

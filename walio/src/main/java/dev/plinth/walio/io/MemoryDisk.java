@@ -13,23 +13,36 @@ import java.util.Map;
  * A file system for scratch data that no other process sees, and that is gone when it is closed or
  * the process ends. Its files are the kernel's anonymous ones ({@code memfd_create}), so they take
  * the same system calls as those of a {@link LinuxDisk}, and can be mapped. It starts with an empty
- * root directory, and ignores permissions. Paths must be absolute and normalized. Any thread.
+ * root directory, and ignores permissions. Paths must be absolute and normalized. Any thread may
+ * use it.
  */
 public final class MemoryDisk implements Disk, AutoCloseable {
     private static final CFunction MEMFD_CREATE = CFunction.named("memfd_create");
     private static final int MFD_CLOEXEC = 1;
 
-    /** Opening this name of a descriptor gives a new one, with its own flags and locks. */
+    /**
+     * The directory with a name for each open descriptor. Opening such a name gives a new
+     * descriptor, with its own flags and locks.
+     */
     private static final Path DESCRIPTORS = Path.of("/proc/self/fd");
 
     private static final FileStatus DIRECTORY_STATUS =
-            new FileStatus(FileStatus.Kind.DIRECTORY, OWNER_DIRECTORY, 0, 0, 0, 0, 0, 0, 0);
+            new FileStatus(
+                    FileStatus.Kind.DIRECTORY,
+                    OWNER_DIRECTORY,
+                    /* sizeBytes= */ 0,
+                    /* allocatedBytes= */ 0,
+                    /* inode= */ 0,
+                    /* deviceMajor= */ 0,
+                    /* deviceMinor= */ 0,
+                    /* directMemoryAlignment= */ 0,
+                    /* directOffsetAlignment= */ 0);
 
     private sealed interface Entry {}
 
     private record Directory() implements Entry {}
 
-    /** The descriptor keeps the content alive. */
+    /** A file. Its open descriptor keeps the content alive until the file is removed. */
     private record File(LinuxFile content) implements Entry {
         Path systemPath() throws IOException {
             return DESCRIPTORS.resolve(Integer.toString(content.fd()));
@@ -63,6 +76,7 @@ public final class MemoryDisk implements Disk, AutoCloseable {
     }
 
     private static File create(Path path) throws PosixException {
+        // A seccomp filter might kill the process for this call.
         if (!OptionalCall.MEMFD_CREATE.isSafe()) {
             throw failure("memfd_create", path, Errno.EPERM);
         }
@@ -72,7 +86,7 @@ public final class MemoryDisk implements Disk, AutoCloseable {
             if (fd < 0) {
                 throw new PosixException("memfd_create", path, CFunction.errno());
             }
-            return new File(new LinuxFile(path, fd, false));
+            return new File(new LinuxFile(path, fd, /* direct= */ false));
         }
     }
 
@@ -146,6 +160,8 @@ public final class MemoryDisk implements Disk, AutoCloseable {
 
     @Override
     public FileSystemStatus fileSystem(Path path) throws IOException {
+        // A temporary anonymous file shows the file system in which the kernel keeps all such
+        // files.
         File sample = create(path);
         try (LinuxFile _ = sample.content()) {
             return system.fileSystem(sample.systemPath());
@@ -158,7 +174,8 @@ public final class MemoryDisk implements Disk, AutoCloseable {
     }
 
     /**
-     * Removes all files. The memory of one that is open or mapped is freed after that has ended.
+     * Removes all files. The memory of a file that is still open or mapped is freed when it is
+     * closed and unmapped.
      */
     @Override
     public synchronized void close() throws IOException {

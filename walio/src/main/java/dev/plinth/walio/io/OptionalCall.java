@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  * was written for etcd may forbid them, and by default, systemd's filters kill the caller.
  *
  * <p>A process cannot read its filter. So if it has one, a child process makes each call first,
- * once. The child shares our memory, which makes that take less than a millisecond. Any thread.
+ * once. The child shares our memory, which makes that take less than a millisecond. Any thread may
+ * use this class. Each constant has the call's numbers on x86-64 and on arm64.
  */
 public enum OptionalCall {
     /** Lowers a thread's priority. */
@@ -39,13 +40,19 @@ public enum OptionalCall {
     private static final int CLONE_VM = 0x100;
     private static final int CLONE_VFORK = 0x4000;
 
-    /** Waits for a child that sends no signal when it ends. */
+    /**
+     * The flag {@code __WALL}, with which {@code waitpid} also waits for a child that sends no
+     * signal when it ends.
+     */
     private static final int WAIT_ALL = 0x4000_0000;
 
     private static final int SIGNAL_MASK = 0x7f;
     private static final int STACK_BYTES = 64 << 10;
 
-    /** Keeps the low bits of the stack's address from being a valid argument of any call. */
+    /**
+     * How far below the end of its memory the child's stack begins. The stack's address becomes the
+     * first argument of the tried call, and this gap keeps its low bits from being a valid one.
+     */
     private static final int STACK_GAP = 256;
 
     private static final CFunction PRCTL = CFunction.named("prctl");
@@ -62,7 +69,8 @@ public enum OptionalCall {
 
     /** Whether the call neither kills the process nor is refused. */
     public boolean isAllowed() {
-        // No call accepts -1, so an allowed one fails with another error.
+        // No call accepts -1 as its first argument, so an allowed call fails too, but with an error
+        // that is no refusal.
         return isSafe()
                 && SYSCALL.call(number, -1, 0, 0) < 0
                 && !LinuxCalls.isRefusal(CFunction.errno());
@@ -110,6 +118,7 @@ public enum OptionalCall {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment stack = arena.allocate(STACK_BYTES, STACK_BYTES);
             long top = stack.address() + STACK_BYTES - STACK_GAP;
+            // The first address() is the record's segment, and the second is its numeric address.
             long function = SYSCALL.address().address();
             int child =
                     (int)

@@ -13,9 +13,10 @@ final class ProcessThreads {
     private static final Path THREADS = Path.of("/proc/self/task");
 
     /**
-     * A thread.
+     * A thread that was found.
      *
-     * @param status {@code ID (NAME) FIELDS…}
+     * @param id the kernel's thread id
+     * @param status the content of its {@code stat} file: {@code ID (NAME) FIELDS…}
      */
     record Found(int id, String status) {}
 

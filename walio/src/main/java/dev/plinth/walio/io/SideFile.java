@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A file beside the database with records that are derived from it, so that a start need not derive
- * them again. The saved key index and the page checksums are stored in this way. One thread at a
- * time.
+ * them again. The saved key index and the page checksums are stored in this way. Only one thread at
+ * a time may use it.
  *
  * <p>The database stores a <em>mark</em>, a hash of all records up to some point. Records are only
  * used if they lead to that mark. So a file that is stale, incomplete or from another database
@@ -44,15 +44,20 @@ public final class SideFile implements AutoCloseable {
     private final long format;
     private @Nullable DiskFile file;
 
-    /** Which of the two files is open, and which one the last mark belongs to. */
-    private int number;
+    /** Which of the two files, 0 or 1, was opened last. */
+    private int fileNumberInUse;
 
-    private int markedNumber = 1;
+    /**
+     * Which file the last mark belongs to. It starts as 1, so that the first {@link #startOver}
+     * uses file 0.
+     */
+    private int markedFileNumber = 1;
+
     private long size;
     private long hash;
 
     /**
-     * Opens nothing yet.
+     * Creates the object, without opening a file.
      *
      * @param name the files' path without their number
      * @param format version of the records' content. Records of another version count as missing
@@ -71,11 +76,12 @@ public final class SideFile implements AutoCloseable {
      */
     public long[] open(long mark, boolean isWritable) throws IOException {
         begin((int) (mark & 1));
-        markedNumber = number;
+        markedFileNumber = fileNumberInUse;
         file =
                 isWritable
-                        ? disk.open(path(), 0, OpenFlag.READ, OpenFlag.WRITE)
-                        : disk.open(path(), 0, OpenFlag.READ);
+                        ? disk.open(path(), /* mode= */ 0, OpenFlag.READ, OpenFlag.WRITE)
+                        : disk.open(path(), /* mode= */ 0, OpenFlag.READ);
+        // If no record leads to the mark, headAt throws at the end of the file.
         LongStream.Builder positions = LongStream.builder();
         do {
             positions.add(size);
@@ -87,7 +93,7 @@ public final class SideFile implements AutoCloseable {
     /**
      * Reads the record at a position.
      *
-     * @throws IOException also if it is damaged
+     * @throws IOException if reading fails, or if the record is damaged
      */
     public byte[] read(long position) throws IOException {
         long head = headAt(position);
@@ -116,6 +122,10 @@ public final class SideFile implements AutoCloseable {
         }
     }
 
+    /**
+     * The eight bytes before a record: its length in the low half, and its CRC-32C in the high
+     * half.
+     */
     private static long headOf(byte[] record, int length) {
         CRC32C crc = new CRC32C();
         crc.update(record, 0, length);
@@ -124,16 +134,17 @@ public final class SideFile implements AutoCloseable {
 
     /** Begins an empty file. The records of the last mark stay readable. */
     public void startOver() throws IOException {
-        begin(1 - markedNumber);
-        // A new file, because a database that has been replaced may still write to the old one.
-        remove(number);
+        begin(1 - markedFileNumber);
+        // Create a new file instead of truncating, because a database that has been replaced may
+        // still write to the old one.
+        remove(fileNumberInUse);
         file = disk.open(path(), Disk.OWNER_FILE, OpenFlag.READ, OpenFlag.WRITE, OpenFlag.CREATE);
         disk.syncDirectory(requireNonNull(name.toAbsolutePath().getParent()));
     }
 
     private void begin(int newNumber) throws IOException {
         close();
-        number = newNumber;
+        fileNumberInUse = newNumber;
         size = 0;
         hash = format;
     }
@@ -150,13 +161,14 @@ public final class SideFile implements AutoCloseable {
             buffer.set(HEAD, 0, head);
             MemorySegment.copy(record, 0, buffer, ValueLayout.JAVA_BYTE, Long.BYTES, length);
             requireNonNull(file).pwrite(buffer, position);
-            // A sync of many megabytes at once would delay the log.
+            // A sync of many megabytes at once would delay the write-ahead log's commits.
             file.startWriteback(position, buffer.byteSize());
         }
         advance(head);
         return position;
     }
 
+    /** Adds the record with this head to the size and to the hash. */
     private void advance(long head) {
         size += Long.BYTES + (int) head;
         hash = Long.rotateLeft((hash ^ head) * 0x9E3779B97F4A7C15L, 31);
@@ -165,7 +177,7 @@ public final class SideFile implements AutoCloseable {
     /** Makes the records durable, and returns their mark. */
     public long seal() throws IOException {
         requireNonNull(file).fdatasync();
-        markedNumber = number;
+        markedFileNumber = fileNumberInUse;
         return mark();
     }
 
@@ -174,7 +186,7 @@ public final class SideFile implements AutoCloseable {
      * it never equals {@link #NO_MARK}.
      */
     private long mark() {
-        return (hash & ~1L) | 2 | number;
+        return (hash & ~1L) | 2 | fileNumberInUse;
     }
 
     /** Whether records can be appended. */
@@ -189,7 +201,7 @@ public final class SideFile implements AutoCloseable {
 
     /** The file that was opened last. */
     public Path path() {
-        return path(number);
+        return path(fileNumberInUse);
     }
 
     /** The file with the records of a mark. */
@@ -203,9 +215,9 @@ public final class SideFile implements AutoCloseable {
 
     /** Deletes the files that are not open. */
     public void removeUnused() throws IOException {
-        remove(1 - number);
+        remove(1 - fileNumberInUse);
         if (file == null) {
-            remove(number);
+            remove(fileNumberInUse);
         }
     }
 

@@ -15,7 +15,7 @@ import java.lang.invoke.MethodHandle;
  * {@link java.io.Console} can only change that if the standard output is a terminal too.
  */
 public final class TerminalEcho {
-    /** More than the C library's {@code struct termios}. */
+    /** More than the size of the C library's {@code struct termios}. */
     private static final int TERMIOS_BYTES = 128;
 
     private static final int LOCAL_FLAGS_OFFSET = 12;
@@ -37,6 +37,7 @@ public final class TerminalEcho {
                 function("tcsetattr", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS));
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment settings = arena.allocate(TERMIOS_BYTES, Long.BYTES);
+            // Descriptor 0 is the standard input. Both functions return 0 on success.
             if ((int) get.invokeExact(0, settings) == 0) {
                 int flags = settings.get(JAVA_INT, LOCAL_FLAGS_OFFSET);
                 settings.set(JAVA_INT, LOCAL_FLAGS_OFFSET, isOn ? flags | ECHO : flags & ~ECHO);

@@ -8,7 +8,10 @@ import java.util.List;
  * own priorities have no effect on Linux.
  */
 public final class ThreadPriorities {
-    /** For {@code setpriority(2)}. On Linux, the process with this id is a single thread. */
+    /**
+     * Tells {@code setpriority(2)} that its id argument names a process. On Linux, that affects
+     * only the one thread with this id.
+     */
     private static final int PRIO_PROCESS = 0;
 
     private static final int CALLING_THREAD = 0;
@@ -50,11 +53,13 @@ public final class ThreadPriorities {
      * @throws IOException if the threads cannot be listed
      */
     public static boolean wantsCore(String prefix) throws IOException {
+        // A status reads "ID (NAME) STATE ...", and the state R means running or runnable.
         return ProcessThreads.named(List.of(prefix)).stream()
                 .map(ProcessThreads.Found::status)
                 .anyMatch(status -> status.startsWith("R", status.lastIndexOf(')') + 2));
     }
 
+    /** Parses the nice value from the content of a thread's {@code stat} file. */
     static int nice(String status) {
         return Integer.parseInt(
                 status.substring(status.lastIndexOf(')') + 2).split(" ", -1)[NICE_FIELD]);

@@ -15,10 +15,10 @@ import java.util.List;
  * starves. It needs no privileges, and new threads inherit it. Kernels before 6.12 ignore it.
  */
 public final class TimeSlices {
-    // The first version of struct sched_attr.
+    // The size of the first version of struct sched_attr, and the offsets of two of its fields.
     private static final int ATTRIBUTES_BYTES = 48;
-    private static final int POLICY = 4;
-    private static final int RUNTIME = 24;
+    private static final int POLICY_OFFSET = 4;
+    private static final int RUNTIME_OFFSET = 24;
 
     private static final int SCHED_OTHER = 0;
     private static final int CALLING_THREAD = 0;
@@ -52,20 +52,22 @@ public final class TimeSlices {
     static long own() {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
-            return read(CALLING_THREAD, attributes) ? attributes.get(JAVA_LONG, RUNTIME) : 0;
+            return read(CALLING_THREAD, attributes) ? attributes.get(JAVA_LONG, RUNTIME_OFFSET) : 0;
         }
     }
 
     private static boolean set(int thread, long nanos) {
         try (Arena arena = Arena.ofConfined()) {
-            // The call sets everything, so it must repeat the nice value. Another policy is the
-            // operator's choice.
+            // Read the attributes first, because the call sets all of them, including the nice
+            // value. A thread with another scheduling policy is left alone: the operator has chosen
+            // that.
             MemorySegment attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES);
-            if (!read(thread, attributes) || attributes.get(JAVA_INT, POLICY) != SCHED_OTHER) {
+            if (!read(thread, attributes)
+                    || attributes.get(JAVA_INT, POLICY_OFFSET) != SCHED_OTHER) {
                 return false;
             }
-            attributes.set(JAVA_LONG, RUNTIME, nanos);
-            return call(OptionalCall.SCHED_SETATTR, thread, attributes, 0);
+            attributes.set(JAVA_LONG, RUNTIME_OFFSET, nanos);
+            return call(OptionalCall.SCHED_SETATTR, thread, attributes, /* sizeOrFlags= */ 0);
         }
     }
 
@@ -73,11 +75,15 @@ public final class TimeSlices {
         return call(OptionalCall.SCHED_GETATTR, thread, attributes, ATTRIBUTES_BYTES);
     }
 
-    /** Calls by number, because the C library has functions for these calls only since 2025. */
+    /**
+     * Makes a system call by its number, and returns whether it has succeeded. The number is needed
+     * because the C library has functions for these calls only since 2025.
+     */
     private static boolean call(
-            OptionalCall call, long thread, MemorySegment attributes, long third) {
+            OptionalCall call, long thread, MemorySegment attributes, long sizeOrFlags) {
         return call.isSafe()
-                && SYSCALL.callWith(attributes, call.number, thread, attributes.address(), third)
+                && SYSCALL.callWith(
+                                attributes, call.number, thread, attributes.address(), sizeOrFlags)
                         == 0;
     }
 }

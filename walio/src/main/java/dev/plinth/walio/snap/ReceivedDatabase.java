@@ -10,7 +10,7 @@ import java.util.HexFormat;
 
 /**
  * A database that is being received from the leader. It has a temporary name until it is complete,
- * and is then kept or deleted. One thread at a time.
+ * and is then kept or deleted. Only one thread at a time may use it.
  */
 public final class ReceivedDatabase implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio.snap");
@@ -47,8 +47,10 @@ public final class ReceivedDatabase implements AutoCloseable {
     }
 
     /**
-     * Call this when the database is complete. Durably gives it its final name. If there already is
-     * one for that index, {@link #close} deletes this one.
+     * Durably gives the complete database its final name, {@code INDEX.snap.db}. If that file
+     * already exists, it stays, and {@link #close} deletes the new one.
+     *
+     * @param index the index of the leader's snapshot
      */
     public void keep(long index) throws IOException {
         file.fsync();

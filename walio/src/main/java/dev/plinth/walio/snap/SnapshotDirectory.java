@@ -20,16 +20,16 @@ import java.util.random.RandomGenerator;
 /**
  * The directory that contains the database {@code db} and two kinds of files beside it. A {@code
  * <term %016x>-<index %016x>.snap} stores the membership for etcd 3.6 and older. An {@code <index
- * %016x>.snap.db} is a database received from a leader. One thread at a time, but not the raft
- * loop: every call waits for the disk.
+ * %016x>.snap.db} is a database received from a leader. Only one thread at a time may use it, and
+ * never the raft loop, because every call waits for the disk.
  */
 public final class SnapshotDirectory {
     private static final HexFormat HEX = HexFormat.of();
     private static final System.Logger LOG = System.getLogger("dev.plinth.walio.snap");
     private static final String SNAP = ".snap";
     private static final String SNAP_DATABASE = ".snap.db";
-    private static final String RECEIVING = "tmp";
-    private static final String DEFRAGMENTING = "db.tmp";
+    private static final String TEMPORARY_PREFIX = "tmp";
+    private static final String DEFRAGMENTATION_PREFIX = "db.tmp";
 
     /** etcd leaves the permissions of .snap files to the umask. */
     private static final int SNAP_MODE = 0666;
@@ -57,9 +57,9 @@ public final class SnapshotDirectory {
     /** Deletes the remains of interrupted downloads and defragmentations. */
     public void removeLeftovers() throws IOException {
         for (String name : disk.list(directory)) {
-            if (name.startsWith(RECEIVING)) {
+            if (name.startsWith(TEMPORARY_PREFIX)) {
                 disk.unlink(directory.resolve(name));
-            } else if (name.startsWith(DEFRAGMENTING)) {
+            } else if (name.startsWith(DEFRAGMENTATION_PREFIX)) {
                 LOG.log(
                         System.Logger.Level.INFO,
                         "found orphaned defragmentation file; deleting: path={0}",
@@ -108,7 +108,8 @@ public final class SnapshotDirectory {
     }
 
     /**
-     * The newest readable file that matches one of the marks. Renames unreadable files to .broken.
+     * The newest readable {@code .snap} file whose index and term are those of one of the snapshot
+     * marks of the log. Renames unreadable files to .broken.
      */
     public Optional<SnapshotFile> newestOf(List<SnapshotMark> marks) throws IOException {
         return newest(file ->
@@ -117,7 +118,7 @@ public final class SnapshotDirectory {
                                 mark.index() == file.index() && mark.term() == file.term()));
     }
 
-    /** The newest readable file. Renames unreadable files to .broken. */
+    /** The newest readable {@code .snap} file. Renames unreadable files to .broken. */
     public Optional<SnapshotFile> newest() throws IOException {
         return newest(file -> true);
     }
@@ -148,8 +149,13 @@ public final class SnapshotDirectory {
         return Optional.empty();
     }
 
-    /** Names of the {@code .snap} files, newest first: by term, then by index. */
+    /**
+     * Names of the {@code .snap} files, newest first: by term, then by index. Logs a warning for
+     * each unexpected file.
+     */
     public List<String> names() throws IOException {
+        // The pattern below matches the database, and the files with its page checksums and its
+        // saved key index.
         List<String> names = new ArrayList<>();
         for (String name : disk.list(directory)) {
             if (name.endsWith(SNAP)) {
@@ -165,9 +171,9 @@ public final class SnapshotDirectory {
         return names;
     }
 
-    /** Reads one file. */
+    /** Reads and checks one {@code .snap} file. */
     public static SnapshotFile read(Disk disk, Path path) throws IOException {
-        try (DiskFile file = disk.open(path, 0, OpenFlag.READ);
+        try (DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ);
                 Arena arena = Arena.ofConfined()) {
             long size = file.size();
             if (size > SNAP_BYTES_MAX) {
@@ -223,6 +229,8 @@ public final class SnapshotDirectory {
     }
 
     /**
+     * Deletes the received databases below an index in this directory.
+     *
      * @deprecated use {@link #removeDatabasesBelow(Disk, Path, long)}
      */
     @Deprecated(since = "0.2.0")
@@ -272,7 +280,7 @@ public final class SnapshotDirectory {
     // ---- names ----
 
     private Path temporary() {
-        return directory.resolve(RECEIVING + HEX.toHexDigits(random.nextLong()));
+        return directory.resolve(TEMPORARY_PREFIX + HEX.toHexDigits(random.nextLong()));
     }
 
     private void discard(Path path, IOException reason) {

@@ -20,7 +20,7 @@ import java.nio.file.Path;
  * @param index last entry that it covers
  * @param term term of that entry
  * @param confState encoded raftpb.ConfState; empty if there is none
- * @param data the server's part: the membership as JSON of etcd's v2 store
+ * @param data the payload, which raft does not interpret: the membership as JSON of etcd's v2 store
  * @param message the whole raftpb.Snapshot as stored
  */
 public record SnapshotFile(long index, long term, byte[] confState, byte[] data, byte[] message) {
@@ -50,6 +50,7 @@ public record SnapshotFile(long index, long term, byte[] confState, byte[] data,
         }
     }
 
+    /** Returns the raftpb.Snapshot in a file's content, after checking its crc. */
     private static byte[] unwrap(Path path, byte[] bytes)
             throws MalformedMessageException, SnapshotFileException {
         int crc = 0;
@@ -78,6 +79,7 @@ public record SnapshotFile(long index, long term, byte[] confState, byte[] data,
         return message;
     }
 
+    /** Decodes a raftpb.Snapshot: field 1 is the data, and field 2 the metadata. */
     private static SnapshotFile decodeMessage(byte[] message) throws MalformedMessageException {
         byte[] data = {};
         byte[] confState = {};

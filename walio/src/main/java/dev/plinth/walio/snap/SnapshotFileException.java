@@ -15,7 +15,7 @@ public final class SnapshotFileException extends IOException {
         CRC_MISMATCH("snap: crc mismatch"),
         /** The content is not the expected protobuf message. */
         MALFORMED("proto: cannot parse invalid wire-format data"),
-        /** There is no received database for that index. */
+        /** There is no received database for the requested index. */
         MISSING("snap: snapshot file doesn't exist");
 
         private final String text;

@@ -9,11 +9,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * All errors that have a fixed status code and text for clients.
  *
- * <p>Clients check the texts as well as the codes, so both are etcd's. Two errors have the code
- * Unknown although another one would fit better, because that is what etcd sends.
+ * <p>Clients check the texts as well as the codes, so both are etcd's. That is why some texts have
+ * wrong grammar, and why {@link #NOT_ENOUGH_STARTED_MEMBERS} and {@link #TOO_MANY_REQUESTS} have
+ * the code Unknown although another one would fit better.
  *
- * <p>Add a new error of etcd also to the client's {@code Reason}, and one that etcd lacks to the
- * exceptions in {@code ReasonsTest}, in {@code server/testing}.
+ * <p>Where a constant says that its text varies, the text here is only a short form. The client
+ * gets a more detailed one, from the exception with which the server refuses the request.
+ *
+ * <p>When you add an error that etcd has, add it to the client's {@code Reason} too. When you add
+ * one that etcd lacks, list it among the exceptions in {@code ReasonsTest}, in {@code
+ * server/testing}.
  */
 public enum EtcdError {
     KEY_NOT_PROVIDED(Code.INVALID_ARGUMENT, "key is not provided"),
@@ -87,19 +92,19 @@ public enum EtcdError {
     REQUEST_CANCELED(Code.CANCELLED, "request canceled"),
     DEADLINE_EXCEEDED(Code.DEADLINE_EXCEEDED, "context deadline exceeded"),
     RANGE_STREAM_SORT_UNSUPPORTED(
-            Code.UNIMPLEMENTED, "", "RangeStream does not support custom sort orders"),
+            Code.UNIMPLEMENTED,
+            /* prefix= */ "",
+            "RangeStream does not support custom sort orders"),
     RANGE_STREAM_FILTER_UNSUPPORTED(
-            Code.UNIMPLEMENTED, "", "RangeStream does not support revision filters"),
+            Code.UNIMPLEMENTED, /* prefix= */ "", "RangeStream does not support revision filters"),
 
-    /** Not in etcd: a key prefix has reached its quota. The exception contains the text. */
+    /** Not in etcd: a key prefix has reached its quota. The text varies. */
     NAMESPACE_QUOTA_EXCEEDED(Code.RESOURCE_EXHAUSTED, "plinth: quota of a prefix exceeded"),
 
-    /** Not in etcd: a response needs a damaged page. The exception contains the text. */
+    /** Not in etcd: a response needs a damaged page. The text varies. */
     DAMAGED_PAGE(Code.DATA_LOSS, "plinth: a page is damaged"),
 
-    /**
-     * Not in etcd: a damaged page keeps this member from writing. The exception contains the text.
-     */
+    /** Not in etcd: a damaged page keeps this member from writing. The text varies. */
     DAMAGED_MEMBER(Code.UNAVAILABLE, "plinth: this member takes no writes"),
 
     /** Not in etcd: the value of a quota key is invalid. */
@@ -107,35 +112,34 @@ public enum EtcdError {
             Code.INVALID_ARGUMENT,
             "plinth: a quota is bytes=N, keys=N or both, separated by a space"),
 
-    /** Not in etcd: requests already use too much memory. The exception contains the text. */
+    /** Not in etcd: requests already use too much memory. The text varies. */
     MEMORY_BUDGET_EXCEEDED(Code.RESOURCE_EXHAUSTED, "plinth: memory budget exceeded"),
 
     /**
      * Not in etcd: a write was applied, but there is no memory for its response. Repeating it would
-     * write twice. The exception contains the text.
+     * write twice. The text varies.
      */
     RESPONSE_DROPPED(Code.INTERNAL, "plinth: the request was applied, but has no response"),
 
     /**
-     * Not in etcd, where such a name stops the members: the name of a user or role is too long for
-     * the database.
+     * Not in etcd: the name of a user or role is too long for the database. In etcd, such a name
+     * stops the members.
      */
     NAME_TOO_LONG(Code.INVALID_ARGUMENT, "plinth: name of a user or role exceeds 32768 bytes"),
 
-    /** Not in etcd: a member was to be added as a voter to a cluster with keyspaces. */
+    /** Not in etcd: a request tries to add a voter to a cluster with keyspaces. */
     LEARNER_REQUIRED(
             Code.FAILED_PRECONDITION,
             "plinth: a cluster with keyspaces takes new members only as learners; add it with"
                     + " --learner, start it, and then promote it"),
 
-    /**
-     * Not in etcd: a member cannot be removed because of the keyspaces. The exception contains the
-     * text.
-     */
+    /** Not in etcd: a member cannot be removed because of the keyspaces. The text varies. */
     REMOVAL_REFUSED(Code.FAILED_PRECONDITION, "plinth: cannot remove member"),
 
-    /** An error without a fixed text. The exception contains the text. */
-    UNMAPPED(Code.UNKNOWN, "", "");
+    /**
+     * Any other error. It has no fixed text: the client gets the message of the server's exception.
+     */
+    UNMAPPED(Code.UNKNOWN, /* prefix= */ "", /* text= */ "");
 
     private static final String PREFIX = "etcdserver: ";
     private static final Map<String, EtcdError> BY_TEXT = new HashMap<>();
@@ -178,7 +182,10 @@ public enum EtcdError {
         return text == null ? UNMAPPED : BY_TEXT.getOrDefault(text, UNMAPPED);
     }
 
-    /** Whether a server wrote the text, rather than the transport about a broken connection. */
+    /**
+     * Whether an error's text comes from a server, as its prefix shows, and not from the transport
+     * after a broken connection.
+     */
     public static boolean isServerText(@Nullable String text) {
         return text != null && text.startsWith(PREFIX);
     }

@@ -3,14 +3,14 @@ package dev.plinth.server.error;
 import io.grpc.Status;
 import io.grpc.Status.Code;
 
-/** Prints a call's status the way Go's gRPC library does, since etcd's users see that text. */
+/** Formats a call's status the way Go's gRPC library does, since etcd's users see that text. */
 public final class GoStatus {
     private static final String CODE = "rpc error: code = ";
     private static final String DESCRIPTION = " desc = ";
 
     private GoStatus() {}
 
-    /** {@code rpc error: code = NotFound desc = ...}. */
+    /** Returns a text such as {@code rpc error: code = NotFound desc = ...}. */
     public static String text(Code code, String description) {
         return CODE + name(code) + DESCRIPTION + description;
     }

@@ -12,7 +12,10 @@ public final class KeyBytes {
 
     private KeyBytes() {}
 
-    /** The end of the range that contains all keys with a prefix. */
+    /**
+     * Returns the end (exclusive) of the range that contains all keys with a prefix; {@link #ZERO}
+     * if that range has no end.
+     */
     public static ByteString prefixEnd(ByteString prefix) {
         byte[] bytes = prefix.toByteArray();
         for (int i = bytes.length - 1; i >= 0; i--) {

@@ -13,8 +13,9 @@ import java.util.Arrays;
  * </ul>
  *
  * <p>It accepts only the usual encoding, with known fields in ascending order and each at most
- * once. So an accepted request means the same to every protobuf parser. The caller passes all other
- * requests to a full parser. An object can be reused, but is not thread-safe.
+ * once. An accepted request is called <em>plain</em>, and means the same to every protobuf parser.
+ * The caller passes all other requests to a full parser. An object can be reused, but is not
+ * thread-safe.
  */
 public final class PlainWrite {
     // The fields' tags. Each is the field's number times 8, plus 2 if the field has a length.
@@ -32,12 +33,20 @@ public final class PlainWrite {
     private static final int OP_PUT = 0x12;
     private static final int RANGE_KEY = 0x0a;
 
+    // Values of a comparison's target.
     private static final int TARGET_CREATE = 1;
     private static final int TARGET_MOD = 2;
+
     private static final byte[] NONE = {};
 
     private byte[] data = NONE;
+
+    /** The position of the next byte to read. */
     private int at;
+
+    /**
+     * Turns false at the first unexpected byte. Parsing continues, but its results are not used.
+     */
     private boolean isPlain;
 
     private int keyOffset;
@@ -51,7 +60,7 @@ public final class PlainWrite {
     /** Reads a {@code PutRequest}. Returns false if it is not a plain one. */
     public boolean readPut(byte[] array, int offset, int length) {
         begin(array, offset);
-        put(offset + length);
+        readPutFields(offset + length);
         data = NONE;
         return isPlain;
     }
@@ -63,22 +72,23 @@ public final class PlainWrite {
         int compareEnd = enter(TXN_COMPARE, end);
         long target = number(COMPARE_TARGET, compareEnd);
         comparesMod = target == TARGET_MOD;
-        int comparedEnd = enter(COMPARE_KEY, compareEnd);
-        int compared = at;
-        at = comparedEnd;
+        int comparedKeyEnd = enter(COMPARE_KEY, compareEnd);
+        int comparedKeyOffset = at;
+        at = comparedKeyEnd;
         revision = number(comparesMod ? COMPARE_MOD_REVISION : COMPARE_CREATE_REVISION, compareEnd);
         isPlain &= at == compareEnd && (comparesMod || target == TARGET_CREATE);
 
         int successEnd = enter(TXN_SUCCESS, end);
         isPlain &= enter(OP_PUT, successEnd) == successEnd;
-        put(successEnd);
-        isPlain &= isKey(compared, comparedEnd);
+        readPutFields(successEnd);
+        isPlain &= equalsPutKey(comparedKeyOffset, comparedKeyEnd);
 
         if (at < end) {
+            // The failure branch may only be a get of the same key, without options.
             isPlain &= enter(TXN_FAILURE, end) == end;
             isPlain &= enter(OP_RANGE, end) == end;
             isPlain &= enter(RANGE_KEY, end) == end;
-            isPlain &= isKey(at, end);
+            isPlain &= equalsPutKey(at, end);
         }
         data = NONE;
         return isPlain;
@@ -90,7 +100,7 @@ public final class PlainWrite {
         isPlain = true;
     }
 
-    private void put(int end) {
+    private void readPutFields(int end) {
         keyEnd = enter(PUT_KEY, end);
         keyOffset = at;
         at = keyEnd;
@@ -102,11 +112,14 @@ public final class PlainWrite {
         isPlain &= at == end && keyEnd > keyOffset;
     }
 
-    private boolean isKey(int from, int to) {
+    private boolean equalsPutKey(int from, int to) {
         return Arrays.equals(data, from, to, data, keyOffset, keyEnd);
     }
 
-    /** Moves to the content of a field that must come next, and returns where that ends. */
+    /**
+     * Moves to the content of a field that must come next, and returns where the content ends.
+     * Clears {@link #isPlain} if the field is missing or goes beyond {@code end}.
+     */
     private int enter(int tag, int end) {
         long length = at < end && data[at] == tag ? number(tag, end) : -1;
         if (length < 0 || length > end - at) {
@@ -127,7 +140,7 @@ public final class PlainWrite {
             byte next = data[at++];
             value |= (next & 0x7fL) << shift;
             if (next >= 0) {
-                // Parsers disagree about any other tenth byte.
+                // A tenth byte must be 1, because parsers disagree about other values.
                 isPlain &= shift < 63 || next == 1;
                 return value;
             }

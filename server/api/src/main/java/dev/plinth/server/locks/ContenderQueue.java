@@ -32,21 +32,25 @@ public final class ContenderQueue<E extends Exception> {
         TxnResponse txn(TxnRequest request) throws E;
 
         /**
-         * Waits until a key is deleted that existed at a revision. May return earlier.
+         * Waits for the deletion of a key, which existed at {@code revision}. May return earlier.
          *
          * @return false to give up waiting
          */
         boolean awaitDeletion(ByteString key, long revision) throws E, InterruptedException;
     }
 
-    /** A contender's key. If it is deleted and created again, that is another place. */
+    /**
+     * A contender's place in the queue. If its key is deleted and created again, that is another
+     * place.
+     */
     public record Place(ByteString key, long createRevision) {}
 
     /**
      * The result of {@link #enter}.
      *
      * @param isFirst whether it is the contender's turn
-     * @param response the result of the transaction, which has succeeded if it created the key
+     * @param response the result of the transaction. It has succeeded if it created the key, and
+     *     failed if the key existed already
      */
     public record Entry(Place place, boolean isFirst, TxnResponse response) {}
 
@@ -75,7 +79,7 @@ public final class ContenderQueue<E extends Exception> {
         ByteString key = prefix.concat(ByteString.copyFromUtf8(Long.toString(lease, 16)));
         TxnResponse entered =
                 store.txn(
-                        ifStanding(new Place(key, 0))
+                        ifPlaceHeld(new Place(key, /* createRevision= */ 0))
                                 .addSuccess(put(key, value, lease))
                                 .addSuccess(read(oldest()))
                                 .addFailure(read(key))
@@ -94,30 +98,34 @@ public final class ContenderQueue<E extends Exception> {
     /**
      * Waits until all earlier contenders have left.
      *
-     * @return the contender's own key; null if it has lost its place, as when its lease has ended,
-     *     or if the store gave up waiting
+     * @return a response with the contender's own key; null if the contender has lost its place, as
+     *     when its lease has ended, or if the store gave up waiting
      */
     public @Nullable RangeResponse awaitTurn(Place place) throws E, InterruptedException {
-        RangeRequest ahead =
+        RangeRequest predecessor =
                 oldest().toBuilder()
                         .setSortOrder(SortOrder.DESCEND)
                         .setMaxCreateRevision(place.createRevision() - 1)
                         .setKeysOnly(true)
                         .build();
-        TxnRequest look =
-                ifStanding(place).addSuccess(read(ahead)).addSuccess(read(place.key())).build();
+        TxnRequest check =
+                ifPlaceHeld(place)
+                        .addSuccess(read(predecessor))
+                        .addSuccess(read(place.key()))
+                        .build();
         while (true) {
-            TxnResponse now = store.txn(look);
+            TxnResponse now = store.txn(check);
             if (!now.getSucceeded()) {
                 return null;
             }
             if (range(now, 0).getKvsCount() == 0) {
                 return range(now, 1).toBuilder().setHeader(now.getHeader()).build();
             }
-            ByteString before = range(now, 0).getKvs(0).getKey();
-            // The contender's own value may be large, and the wait long.
+            ByteString predecessorKey = range(now, 0).getKvs(0).getKey();
+            // Drop the responses before waiting: the contender's own value may be large, and the
+            // wait long.
             now = now.toBuilder().clearResponses().build();
-            if (!store.awaitDeletion(before, now.getHeader().getRevision())) {
+            if (!store.awaitDeletion(predecessorKey, now.getHeader().getRevision())) {
                 return null;
             }
         }
@@ -125,14 +133,14 @@ public final class ContenderQueue<E extends Exception> {
 
     /** Changes a contender's value. The transaction succeeds unless the place is lost. */
     public TxnResponse proclaim(Place place, long lease, ByteString value) throws E {
-        return store.txn(ifStanding(place).addSuccess(put(place.key(), value, lease)).build());
+        return store.txn(ifPlaceHeld(place).addSuccess(put(place.key(), value, lease)).build());
     }
 
     /** Leaves the queue, unless the place is already lost. So it does no harm to repeat this. */
     public TxnResponse leave(Place place) throws E {
         DeleteRangeRequest.Builder deletion = DeleteRangeRequest.newBuilder().setKey(place.key());
         return store.txn(
-                ifStanding(place)
+                ifPlaceHeld(place)
                         .addSuccess(RequestOp.newBuilder().setRequestDeleteRange(deletion))
                         .build());
     }
@@ -141,7 +149,7 @@ public final class ContenderQueue<E extends Exception> {
      * Begins a transaction that succeeds only if the key still has the place's create revision.
      * With the revision 0, it succeeds only if the key does not exist.
      */
-    private static TxnRequest.Builder ifStanding(Place place) {
+    private static TxnRequest.Builder ifPlaceHeld(Place place) {
         return TxnRequest.newBuilder()
                 .addCompare(
                         Compare.newBuilder()

@@ -25,10 +25,10 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
         void close();
     }
 
-    /** Is told about each new leader, and when the leader changes its value. */
+    /** Receives each new leader of an election, and each change of the leader's value. */
     @FunctionalInterface
     public interface Observer<X extends Exception> {
-        /** The response contains only the leader's key. */
+        /** Receives a response whose only entry is the leader's key, with its value. */
         void leads(RangeResponse leader) throws X, InterruptedException;
     }
 
@@ -57,7 +57,7 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
         while (true) {
             RangeResponse leader = awaitLeader(oldest);
             observer.leads(leader);
-            // The value may be large, and the wait long.
+            // Drop the value before waiting: it may be large, and the wait long.
             leader = withoutValue(leader);
             follow(leader.getKvs(0).getKey(), leader.getHeader().getRevision() + 1, observer);
         }
@@ -83,10 +83,11 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
                 WatchResponse response = changes.next();
                 for (Event event : response.getEventsList()) {
                     if (event.getType() == Event.EventType.PUT) {
-                        // The response may also contain later changes, which must not be skipped.
-                        long put = event.getKv().getModRevision();
+                        // Report the revision of this put, not the header's. The caller watches
+                        // from there, and so does not skip later changes in this response.
+                        long putRevision = event.getKv().getModRevision();
                         return response(
-                                response.getHeader().toBuilder().setRevision(put).build(),
+                                response.getHeader().toBuilder().setRevision(putRevision).build(),
                                 event.getKv());
                     }
                 }
@@ -94,7 +95,9 @@ public abstract class WatchingStore<E extends Exception> implements ContenderQue
         }
     }
 
-    /** Reports each new value of a key until the key is deleted. */
+    /**
+     * Reports each new value of a key, from the revision {@code from} on, until the key is deleted.
+     */
     private <X extends Exception> void follow(ByteString key, long from, Observer<X> observer)
             throws E, X, InterruptedException {
         try (Changes<E> changes = watch(key, ByteString.EMPTY, from)) {

@@ -5,8 +5,8 @@ import dev.plinth.server.observability.SafeText;
 import dev.plinth.text.JsonStrings;
 
 /**
- * Builds one line of the audit log, which is a JSON object. Empty texts and zeros are left out.
- * Everything from a client passes through {@link SafeText}, so a line contains no control
+ * Builds one line of the audit log, which is a JSON object. Fields with an empty text or a zero are
+ * left out. Everything from a client passes through {@link SafeText}, so a line contains no control
  * characters, even after it is decoded.
  */
 final class AuditFields {
@@ -16,12 +16,18 @@ final class AuditFields {
      */
     static final int REFUSED_KEYS_MAX = 16;
 
+    /** How many bytes of each key or text the line of a failed call may show. */
     static final int REFUSED_KEY_BYTES_MAX = 512;
 
     private final StringBuilder line = new StringBuilder(256).append('{');
     private final StringBuilder keys = new StringBuilder();
+
+    /** Whether the line is about a failed call. */
     private final boolean isRefusal;
+
     private int keyCount;
+
+    /** Whether a key or text was left out or shortened. */
     private boolean isCut;
 
     AuditFields(boolean isRefusal) {
@@ -30,25 +36,25 @@ final class AuditFields {
 
     AuditFields text(String name, String text) {
         if (!text.isEmpty()) {
-            append(name(name), ByteString.copyFromUtf8(text));
+            append(appendName(name), ByteString.copyFromUtf8(text));
         }
         return this;
     }
 
     AuditFields number(String name, long number) {
         if (number != 0) {
-            name(name).append(number);
+            appendName(name).append(number);
         }
         return this;
     }
 
-    /** The ID of a member or a lease, as the tools print it. */
+    /** Adds the ID of a member or a lease in hexadecimal, as the tools print it. */
     AuditFields id(String name, long id) {
         return text(name, id == 0 ? "" : Long.toHexString(id));
     }
 
     AuditFields flag(String name, boolean value) {
-        name(name).append(value);
+        appendName(name).append(value);
         return this;
     }
 
@@ -73,7 +79,7 @@ final class AuditFields {
     /** Adds the keys, and returns the finished line with its line break. */
     String end() {
         if (hasKeys()) {
-            name("keys").append('[').append(keys).append(']');
+            appendName("keys").append('[').append(keys).append(']');
         }
         if (isCut) {
             flag("cut", true);
@@ -81,7 +87,8 @@ final class AuditFields {
         return line.append("}\n").toString();
     }
 
-    private StringBuilder name(String name) {
+    /** Appends the name of a field, and returns the line so that its value can follow. */
+    private StringBuilder appendName(String name) {
         return line.append(line.length() == 1 ? "\"" : ",\"").append(name).append("\":");
     }
 

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The file of the audit log. It is only appended to. If its path no longer leads to the open file,
- * the path is opened again. So it can be renamed, deleted or truncated at any time, without a
- * signal. One thread.
+ * the path is opened again. So the file can be renamed, deleted or truncated at any time, without
+ * sending a signal to the member. Not thread-safe.
  */
 final class AuditFile implements AuditQueue.Target, AutoCloseable {
     /** Renames the file, so that the next line begins a new one. */
@@ -38,7 +38,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
     /**
      * Opens the file. If it is new, only its owner may read it.
      *
-     * @param bytesMax size from which on {@code rotation} is called
+     * @param bytesMax the file is rotated once it has this size
      */
     AuditFile(Path path, long bytesMax, Rotation rotation) throws IOException {
         this.path = path;
@@ -68,8 +68,8 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
     }
 
     /**
-     * Appends a line break if an earlier process has ended within a line. Otherwise that part would
-     * spoil the next line.
+     * Appends a line break if an earlier process has ended in the middle of a line. Otherwise, the
+     * next line would be joined to that incomplete one.
      */
     private void endTornLine() {
         if (!Files.isRegularFile(path)) {
@@ -88,6 +88,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
     @Override
     public void write(ByteBuffer bytes) throws IOException {
         if (isWithinLine) {
+            // The buffer begins with the rest of the interrupted line.
             int end = bytes.position();
             while (bytes.get(end) != '\n') {
                 end++;
@@ -102,7 +103,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
         if (Files.isRegularFile(path) && Files.size(path) >= bytesMax) {
             rotation.rotate();
         }
-        followName();
+        reopenIfMoved();
         append(bytes);
     }
 
@@ -116,7 +117,8 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
                 append(rest);
             }
         } catch (IOException e) {
-            // A file that was put aside may stay full. It must not hold up the new one.
+            // If the open file was renamed or deleted, writing to it may fail forever. That must
+            // not hold up the new file.
             if (Objects.equals(identity, identityAt(path))) {
                 throw e;
             }
@@ -126,7 +128,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
     }
 
     /** Opens the path again if the open file was renamed or deleted. */
-    private void followName() throws IOException {
+    private void reopenIfMoved() throws IOException {
         if (identity == null || !identity.equals(identityAt(path))) {
             FileChannel old = channel;
             channel = open(path);
@@ -147,7 +149,7 @@ final class AuditFile implements AuditQueue.Target, AutoCloseable {
     public void close() throws IOException {
         try (FileChannel open = channel) {
             if (Files.isRegularFile(path)) {
-                open.force(false);
+                open.force(/* metaData= */ false);
             }
         }
     }

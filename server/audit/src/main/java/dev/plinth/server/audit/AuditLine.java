@@ -20,11 +20,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a call is logged, and describes it. Any thread.
+ * Decides whether a call goes into the audit log, and makes its line. Any thread may use it.
  *
- * <p>It takes only named fields from a request, so a value or a secret cannot get in by accident.
- * For the same reason, it leaves out error texts other than etcd's fixed ones: they may quote a
- * request.
+ * <p>It takes only selected fields from a request, so a value or a secret cannot get in by
+ * accident. For the same reason, it leaves out error texts other than etcd's fixed ones: they may
+ * quote a request.
  */
 final class AuditLine {
     /** Methods that change nothing and need no administrator. They are logged only if they fail. */
@@ -50,6 +50,8 @@ final class AuditLine {
     private final Clock clock;
 
     /**
+     * Prepares to describe the calls to one store.
+     *
      * @param store the name of the keyspace; empty for the main store
      * @param isUser whether a user of this name exists
      */
@@ -75,6 +77,7 @@ final class AuditLine {
         // the name of another keyspace into its line.
         KeyspaceSubject keyspace =
                 store.isEmpty() ? KeyspaceSubject.of(call.method(), request) : null;
+        // Successful transfers of single pieces of a snapshot are too many to log.
         if (status.isOk() && keyspace != null && keyspace.isPiece()) {
             return null;
         }
@@ -94,9 +97,9 @@ final class AuditLine {
         return line.number("revision", call.result().revision()).end();
     }
 
-    /** The line that stands for lines that were dropped. */
+    /** Returns a line that says how many of a store's lines were dropped. */
     static String ofLost(String store, long lines, Clock clock) {
-        return begin(store, false, clock).number("lost", lines).end();
+        return begin(store, /* isRefusal= */ false, clock).number("lost", lines).end();
     }
 
     private static AuditFields begin(String store, boolean isRefusal, Clock clock) {

@@ -21,9 +21,8 @@ import java.time.ZoneId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The audit log of a member and its keyspaces. The thread that ends a call describes it, and a
- * thread of the log's own writes the lines. No call ever waits for the file: see {@link
- * AuditQueue}.
+ * The audit log of a member and its keyspaces. The thread that ends a call makes its line, and a
+ * separate thread writes the lines. No call ever waits for the file: see {@link AuditQueue}.
  */
 public final class AuditLog implements AutoCloseable {
     /** Lines collect for this long, so that a busy member writes many with one system call. */
@@ -55,7 +54,7 @@ public final class AuditLog implements AutoCloseable {
     }
 
     /**
-     * Opens the file.
+     * Opens the file, and starts the thread that writes to it.
      *
      * @param rotation when to rename the file and begin a new one; null to leave that to another
      *     program
@@ -68,7 +67,7 @@ public final class AuditLog implements AutoCloseable {
         try {
             file =
                     rotation == null
-                            ? new AuditFile(path, Long.MAX_VALUE, () -> {})
+                            ? new AuditFile(path, /* bytesMax= */ Long.MAX_VALUE, () -> {})
                             : new AuditFile(
                                     path,
                                     rotation.fileBytesMax(),

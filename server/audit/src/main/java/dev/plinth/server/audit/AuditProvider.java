@@ -53,6 +53,8 @@ public final class AuditProvider implements ExtensionProvider {
 
             @Override
             public void halting() {
+                // A process that halts after a failure closes no parts, so write the last lines
+                // here.
                 Objects.requireNonNull(audit).close();
             }
 

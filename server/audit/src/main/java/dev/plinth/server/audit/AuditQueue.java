@@ -19,13 +19,13 @@ import java.util.function.LongSupplier;
  * disk. One thread writes them.
  *
  * <p>If the disk is slow or full, up to {@value #WAITING_BYTES_MAX} bytes wait, besides the batch
- * that is being written. Further lines are dropped and counted, and a line with their number takes
- * their place.
+ * that is being written. Further lines are dropped and counted, and one line that says how many
+ * they were takes their place.
  *
  * <p>That limit is for the main store. All keyspaces share a second limit, which is twice as high.
- * A keyspace's line is accepted while that keyspace has fewer bytes waiting than are still free,
- * and its first few KiB are always accepted. So a keyspace that floods the log loses only its own
- * lines.
+ * A keyspace's line is accepted while that keyspace has fewer bytes waiting than are still free
+ * under the shared limit. The first few KiB of each keyspace in a batch are always accepted. So a
+ * keyspace that floods the log loses only its own lines.
  */
 final class AuditQueue {
     static final int WAITING_BYTES_MAX = 4 << 20;
@@ -33,12 +33,16 @@ final class AuditQueue {
     /** Stands for the main store where the name of a keyspace is expected. */
     static final String MAIN = "";
 
+    /** Each store may have this many bytes waiting, even if the shared limit is reached. */
     private static final int ASSURED_BYTES = 8 << 10;
 
-    /** A write that lasts longer counts as failing: a pipe that is not read reports no error. */
+    /**
+     * A write that lasts longer than this counts as failing, because a pipe that nobody reads
+     * blocks instead of reporting an error.
+     */
     static final long HANG_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    /** Makes the line that stands for a store's dropped ones. */
+    /** Makes the line that says how many of a store's lines were dropped. */
     interface LostLine {
         String of(String keyspace, long lines);
     }
@@ -151,6 +155,10 @@ final class AuditQueue {
         return true;
     }
 
+    /**
+     * Removes the waiting lines and returns them as one batch, which ends with the lines that count
+     * the dropped ones.
+     */
     private ByteBuffer take() {
         List<byte[]> taken;
         Map<String, Share> counted;

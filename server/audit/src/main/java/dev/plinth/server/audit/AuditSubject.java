@@ -51,6 +51,8 @@ final class AuditSubject {
     private AuditSubject() {}
 
     /**
+     * Adds the fields for a request to {@code line}.
+     *
      * @param response null if the call has failed, or its response has only a header
      */
     static void describe(MessageLite request, @Nullable MessageLite response, AuditFields line) {
@@ -61,7 +63,7 @@ final class AuditSubject {
                     line.key("delete", delete.getKey(), delete.getRangeEnd());
             case RangeRequest range -> line.key("get", range.getKey(), range.getRangeEnd());
             case WatchCreateRequest watch -> line.key("watch", watch.getKey(), watch.getRangeEnd());
-            case TxnRequest txn -> transaction(txn, response, line);
+            case TxnRequest txn -> describeTransaction(txn, response, line);
             case CompactionRequest compaction -> line.number("to", compaction.getRevision());
             case LeaseGrantRequest grant ->
                     line.id(
@@ -74,8 +76,8 @@ final class AuditSubject {
             case LeaseKeepAliveRequest renewal -> line.id("lease", renewal.getID());
             case LeaseTimeToLiveRequest question -> line.id("lease", question.getID());
             default -> {
-                ofCluster(request, response, line);
-                ofUsers(request, line);
+                describeClusterCall(request, response, line);
+                describeAuthCall(request, line);
             }
         }
         if (response instanceof DeleteRangeResponse deletion) {
@@ -83,56 +85,58 @@ final class AuditSubject {
         }
     }
 
-    private static void transaction(
+    private static void describeTransaction(
             TxnRequest txn, @Nullable MessageLite response, AuditFields line) {
         if (response instanceof TxnResponse done) {
             line.flag("succeeded", done.getSucceeded());
-            writes(txn, done, line);
+            addWrites(txn, done, line);
         } else {
-            everything(txn, line);
+            addAllKeys(txn, line);
         }
         if (!line.hasKeys()) {
-            compares(txn, line);
+            // Without any other keys, the compared ones show what the transaction was about.
+            addComparedKeys(txn, line);
         }
     }
 
     /** Adds the writes of the branches that were taken. */
-    private static void writes(TxnRequest txn, TxnResponse done, AuditFields line) {
+    private static void addWrites(TxnRequest txn, TxnResponse done, AuditFields line) {
         List<RequestOp> branch = done.getSucceeded() ? txn.getSuccessList() : txn.getFailureList();
         for (int i = 0; i < branch.size(); i++) {
             RequestOp operation = branch.get(i);
             if (operation.hasRequestTxn()) {
-                writes(operation.getRequestTxn(), done.getResponses(i).getResponseTxn(), line);
+                addWrites(operation.getRequestTxn(), done.getResponses(i).getResponseTxn(), line);
             } else if (!operation.hasRequestRange()) {
-                operation(operation, line);
+                addOperation(operation, line);
             }
         }
     }
 
     /** Adds the keys of both branches and of the comparisons, because the branch is not known. */
-    private static void everything(TxnRequest txn, AuditFields line) {
-        txn.getSuccessList().forEach(operation -> operation(operation, line));
-        txn.getFailureList().forEach(operation -> operation(operation, line));
-        compares(txn, line);
+    private static void addAllKeys(TxnRequest txn, AuditFields line) {
+        txn.getSuccessList().forEach(operation -> addOperation(operation, line));
+        txn.getFailureList().forEach(operation -> addOperation(operation, line));
+        addComparedKeys(txn, line);
     }
 
-    private static void compares(TxnRequest txn, AuditFields line) {
+    private static void addComparedKeys(TxnRequest txn, AuditFields line) {
         for (Compare compare : txn.getCompareList()) {
             line.key("compare", compare.getKey(), compare.getRangeEnd());
         }
     }
 
-    private static void operation(RequestOp operation, AuditFields line) {
+    private static void addOperation(RequestOp operation, AuditFields line) {
         switch (operation.getRequestCase()) {
             case REQUEST_PUT -> line.key("put", operation.getRequestPut().getKey(), NO_END);
-            case REQUEST_DELETE_RANGE -> describe(operation.getRequestDeleteRange(), null, line);
-            case REQUEST_RANGE -> describe(operation.getRequestRange(), null, line);
-            case REQUEST_TXN -> everything(operation.getRequestTxn(), line);
+            case REQUEST_DELETE_RANGE ->
+                    describe(operation.getRequestDeleteRange(), /* response= */ null, line);
+            case REQUEST_RANGE -> describe(operation.getRequestRange(), /* response= */ null, line);
+            case REQUEST_TXN -> addAllKeys(operation.getRequestTxn(), line);
             case REQUEST_NOT_SET -> {}
         }
     }
 
-    private static void ofCluster(
+    private static void describeClusterCall(
             MessageLite request, @Nullable MessageLite response, AuditFields line) {
         switch (request) {
             case MemberAddRequest add ->
@@ -166,7 +170,7 @@ final class AuditSubject {
                 .collect(Collectors.joining(","));
     }
 
-    private static void ofUsers(MessageLite request, AuditFields line) {
+    private static void describeAuthCall(MessageLite request, AuditFields line) {
         switch (request) {
             case AuthUserAddRequest add -> line.text("name", add.getName());
             case AuthUserGetRequest get -> line.text("name", get.getName());

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The fields that the audit log takes from a request to the service {@code plinth.Keyspaces}, which
- * manages keyspaces. Such a request is a JSON document, and the components are named after its
- * fields.
+ * manages keyspaces. Such a request is a JSON document, and the record's components are named after
+ * its fields.
  */
 record KeyspaceSubject(
         @Nullable String action,
@@ -32,12 +32,14 @@ record KeyspaceSubject(
             KeyspaceSubject subject = InsightCalls.decode(document, KeyspaceSubject.class);
             if (method.endsWith("/Snapshot")) {
                 // Without an action, the line would look like that of a tenant's own snapshot.
-                return new KeyspaceSubject("DOWNLOAD", subject.keyspace, null, false);
+                return new KeyspaceSubject(
+                        "DOWNLOAD", subject.keyspace, /* settings= */ null, /* force= */ false);
             }
             // Only Transfer moves pieces of a snapshot. Other methods ignore such an action, so it
             // must not keep their calls out of the log.
             return subject.isPiece() && !method.endsWith("/Transfer")
-                    ? new KeyspaceSubject(null, subject.keyspace, subject.settings, subject.force)
+                    ? new KeyspaceSubject(
+                            /* action= */ null, subject.keyspace, subject.settings, subject.force)
                     : subject;
         } catch (JsonParseException | IllegalArgumentException _) {
             return null;

@@ -39,7 +39,8 @@ public final class Backup {
      * What the backups of a member's keyspaces share.
      *
      * @param main the backup of the main store, for reading
-     * @param copies the places for full copies in progress, each of which holds a part in memory
+     * @param copies has one permit for each full copy that may be in progress. They are limited
+     *     because each holds a part of the database in memory
      */
     record Shared(Archive main, Semaphore copies) {}
 
@@ -53,35 +54,36 @@ public final class Backup {
     private volatile Runnable onHurry = () -> {};
 
     /**
-     * @param archives makes an archive for one thread
+     * @param archives makes a new archive on each call, because each writing thread needs its own
      */
-    public Backup(Journal journal, Supplier<Archive> archives, BackupSchedule schedule, Member of) {
-        this(journal, archives, schedule, of, null);
+    public Backup(
+            Journal journal, Supplier<Archive> archives, BackupSchedule schedule, Member member) {
+        this(journal, archives, schedule, member, /* shared= */ null);
     }
 
     Backup(
             Journal journal,
             Supplier<Archive> archives,
             BackupSchedule schedule,
-            Member of,
+            Member member,
             @Nullable Shared shared) {
-        progress = new BackupProgress(of.leadership(), of.clock(), schedule.pace());
+        progress = new BackupProgress(member.leadership(), member.clock(), schedule.pace());
         context =
                 new BackupContext(
-                        of.leadership(),
+                        member.leadership(),
                         journal,
                         schedule,
-                        of.clock(),
-                        of.random(),
+                        member.clock(),
+                        member.random(),
                         progress,
-                        new BackupMetrics(of.metrics(), of.leadership(), progress),
-                        of.log(),
+                        new BackupMetrics(member.metrics(), member.leadership(), progress),
+                        member.log(),
                         shared);
         archive = archives.get();
         segmentChooser = new SegmentChooser(archive, context);
         uploader = new Uploader(archive, segmentChooser, context);
         maintenanceArchive = archives.get();
-        maintenance = new BackupMaintenance(of.backend(), maintenanceArchive, context);
+        maintenance = new BackupMaintenance(member.backend(), maintenanceArchive, context);
     }
 
     BackupContext context() {
@@ -105,7 +107,9 @@ public final class Backup {
         return maintenance.pauseNanos();
     }
 
-    /** Call this after the last step of the maintenance. */
+    /**
+     * Releases the permit of a copy in progress. Call this after the last step of the maintenance.
+     */
     void stopMaintenance() {
         maintenance.stop();
     }
@@ -119,8 +123,8 @@ public final class Backup {
     }
 
     /**
-     * Lists the target, and logs a warning if this member could not use it. So a wrong setting
-     * shows on a follower before it leads. This also loads the classes that a leader needs.
+     * Lists the target, and logs a warning if this member could not use it. So a follower reveals a
+     * wrong setting before it becomes the leader. This also loads the classes that a leader needs.
      */
     public void probe() {
         try {
@@ -144,7 +148,7 @@ public final class Backup {
     }
 
     /**
-     * Uploads all changes so far, and proposes a last heartbeat. That is a log entry without
+     * Uploads all changes so far, and proposes a last heartbeat. A heartbeat is a log entry without
      * effect, which records until when the cluster had this state. Only for the thread of the
      * uploads.
      */
@@ -161,8 +165,8 @@ public final class Backup {
     }
 
     /**
-     * Asks to upload and check, without waiting for the intervals, everything that clients have
-     * been told so far. Any thread; it waits for the log, but not for the target.
+     * Asks for all writes that have been acknowledged so far to be uploaded and checked, without
+     * waiting for the intervals. Any thread; it waits for the log, but not for the target.
      *
      * @param withCopy whether to make a full copy too
      * @return the index that the {@link #status} will reach
@@ -185,13 +189,13 @@ public final class Backup {
         return index;
     }
 
-    /** Any thread. */
+    /** Returns the state for {@code plinth ctl backup status}. Any thread. */
     public BackupStatus status() {
         WriterSession session = progress.session;
-        WriterSession.Proof proof = progress.proof();
+        WriterSession.Proof lastCheck = progress.proof();
         Moment restorable = progress.restorable();
-        Copy copy = proof == null ? null : proof.copy();
-        Moment checked = proof == null ? null : proof.reached();
+        Copy copy = lastCheck == null ? null : lastCheck.copy();
+        Moment checked = lastCheck == null ? null : lastCheck.reached();
         return new BackupStatus(
                 context.member().leads(),
                 session == null ? "" : session.label.history(),
@@ -199,7 +203,7 @@ public final class Backup {
                 restorable == null ? 0 : restorable.revision(),
                 restorable == null ? "" : restorable.time(),
                 progress.lagSeconds(),
-                proof == null ? -1 : progress.secondsSince(proof.nanos()),
+                lastCheck == null ? -1 : progress.secondsSince(lastCheck.nanos()),
                 checked == null ? 0 : checked.index(),
                 copy == null ? "" : copy.ready().time(),
                 copy == null ? 0 : copy.start().index(),

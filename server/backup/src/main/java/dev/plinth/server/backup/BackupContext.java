@@ -6,7 +6,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the parts of a backup share.
+ * The collaborators and settings that all classes of one store's backup share.
  *
  * @param shared what the backups of all keyspaces share; null for the main store
  */
@@ -24,13 +24,18 @@ record BackupContext(
         return schedule.pace();
     }
 
-    /** How much of a time is left since a reading of the monotonic clock. */
-    long nanosLeft(long nanos, long sinceNanos) {
-        return nanos - (clock.monotonicNanos() - sinceNanos);
+    /**
+     * What remains of {@code durationNanos}, counted from {@code startNanos} on the monotonic
+     * clock; negative if overdue.
+     */
+    long nanosLeft(long durationNanos, long startNanos) {
+        return durationNanos - (clock.monotonicNanos() - startNanos);
     }
 
-    /** Whether a time has passed since a reading of the monotonic clock. */
-    boolean hasPassed(long nanos, long sinceNanos) {
-        return clock.monotonicNanos() - sinceNanos >= nanos;
+    /**
+     * Whether {@code durationNanos} have passed since {@code startNanos} on the monotonic clock.
+     */
+    boolean hasPassed(long durationNanos, long startNanos) {
+        return clock.monotonicNanos() - startNanos >= durationNanos;
     }
 }

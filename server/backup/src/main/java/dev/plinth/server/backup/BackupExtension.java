@@ -45,7 +45,8 @@ final class BackupExtension implements MemberExtension {
     /** The backup of the current member. A process may run several members, one after the other. */
     private volatile @Nullable Backup backup;
 
-    // Guarded by this. They also belong to the current member.
+    // What the backups of the current member's keyspaces share. The first keyspace creates it with
+    // the factory, which is null if there is no backup. Guarded by this.
     private @Nullable Supplier<SharedBackups> sharedFactory;
     private @Nullable SharedBackups shared;
 
@@ -54,7 +55,10 @@ final class BackupExtension implements MemberExtension {
         this.environment = environment;
     }
 
-    /** Makes the member record its changes. */
+    /**
+     * Opens the target, and makes the member record its changes in a journal, from which the leader
+     * uploads them.
+     */
     @Override
     public void opened(OpenedMember member) throws StartException {
         if (!settings.isOn()) {
@@ -76,7 +80,7 @@ final class BackupExtension implements MemberExtension {
                         journal,
                         () -> opened.archives().apply(opened.target()),
                         BackupSchedule.of(settings, opened.pace()),
-                        record(member, journal, new SecureRandom()));
+                        startRecording(member, journal, new SecureRandom()));
         resetSharedBackups(() ->
                 new SharedBackups(
                         settings,
@@ -88,8 +92,12 @@ final class BackupExtension implements MemberExtension {
         parts.onClose("backups of keyspaces", () -> resetSharedBackups(null));
     }
 
-    /** Fills a journal from its file, and lets it record a store's entries from now on. */
-    static Backup.Member record(OpenedMember member, Journal journal, RandomGenerator random) {
+    /**
+     * Fills a journal from its file, and lets it record a store's entries from now on. Returns what
+     * a {@link Backup} needs from that store's member.
+     */
+    static Backup.Member startRecording(
+            OpenedMember member, Journal journal, RandomGenerator random) {
         MemberContext around = member.around();
         member.parts()
                 .onClose(
@@ -127,7 +135,7 @@ final class BackupExtension implements MemberExtension {
             return new MemberExtension() {
                 @Override
                 public void attach(RunningMember replica) {
-                    new BackupService(replica.services(), null).attach(replica);
+                    new BackupService(replica.services(), /* backup= */ null).attach(replica);
                 }
             };
         }
@@ -142,12 +150,15 @@ final class BackupExtension implements MemberExtension {
         new BackupService(member.services(), backup).attach(member);
     }
 
-    /** Starts the uploads. They stop after the client listeners, and upload their last changes. */
+    /**
+     * Starts the backup's threads. They are stopped after the client listeners, and then upload the
+     * last changes.
+     */
     @Override
     public void start(RunningMember member) {
-        Backup own = backup;
-        if (own != null) {
-            BackupThreads threads = new BackupThreads(own, member.opened().around().log());
+        Backup current = backup;
+        if (current != null) {
+            BackupThreads threads = new BackupThreads(current, member.opened().around().log());
             threads.start();
             member.opened().parts().onClose("backup", threads);
         }
@@ -155,16 +166,19 @@ final class BackupExtension implements MemberExtension {
 
     @Override
     public void announced() {
-        Backup own = backup;
-        if (own != null) {
-            own.announced();
+        Backup current = backup;
+        if (current != null) {
+            current.announced();
         }
     }
 
     private Opened open(MemberContext around, RunningParts parts) throws StartException {
+        // The flag that an error message blames.
         String flag = "--backup-url";
         try {
             Libraries libraries = Libraries.load();
+            // A negative quota means that there is none. The upper limit keeps the sum below from
+            // overflowing.
             long quotaBytes = Math.clamp(around.config().storage().quotaBytes(), 0, 1L << 50);
             FileTarget.Reserve reserve =
                     new FileTarget.Reserve(

@@ -14,7 +14,7 @@ public interface BackupLeadership {
     /** Whether this member believes that it leads. */
     boolean leads();
 
-    /** Its raft term. If that has changed, another member may have led meanwhile. */
+    /** This member's raft term. If it has changed, another member may have led meanwhile. */
     long term();
 
     /** The cluster's ID, in hexadecimal. */

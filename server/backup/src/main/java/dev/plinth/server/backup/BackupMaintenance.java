@@ -12,13 +12,16 @@ import org.jspecify.annotations.Nullable;
  * full copies, merges deltas and deletes expired objects. One thread uses it.
  */
 final class BackupMaintenance {
-    /** The name of the checks among the {@link BackupProgress#problems}. */
+    /** The key under which a failing check is listed in {@link BackupProgress#problems}. */
     static final String CHECK = "check the target";
 
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** The objects that do the work for one {@link WriterSession}. */
+    /**
+     * The objects that do the work for one {@link WriterSession}, which is the time in which this
+     * member writes to one folder of the target.
+     */
     private final class Duties {
         private final WriterSession session;
         private final BackupVerifier verifier;
@@ -41,15 +44,16 @@ final class BackupMaintenance {
         }
 
         /**
-         * Each kind of work goes on while another fails, because a deletion may make room for a
-         * copy.
+         * Does one step of each kind of work. Each goes on while another fails, because a deletion
+         * may make room for a copy.
          */
         boolean doWork(boolean mayExpire) {
             boolean hasWorked = copying.attempt(copier::doWork);
             hasWorked |= checking.attempt(verifier::doWork);
             hasWorked |= merging.attempt(merger::merge);
-            hasWorked |= replacing.attempt(merger::deleteReplaced);
-            // Not before the copier has looked for parts to resume, which may seem abandoned.
+            hasWorked |= deletingMerged.attempt(merger::deleteReplaced);
+            // Delete nothing before the copier has looked for an unfinished copy to resume, because
+            // the parts of that copy may seem abandoned.
             if (mayExpire && !copier.isWaiting() && (!hasWorked || copier.running() != null)) {
                 hasWorked |= expiring.attempt(() -> retention.doWork(copier.running()));
             }
@@ -63,14 +67,14 @@ final class BackupMaintenance {
     private final RetryBackoff checking;
     private final RetryBackoff copying;
     private final RetryBackoff merging;
-    private final RetryBackoff replacing;
+    private final RetryBackoff deletingMerged;
     private final RetryBackoff expiring;
     private @Nullable Duties duties;
 
     /** The wall clock minus the monotonic clock at the last step. A change shows a jump. */
     private long offsetMillis;
 
-    private long jumpNanos;
+    private long lastJumpNanos;
     private boolean hasJumped;
 
     BackupMaintenance(Supplier<Backend> backend, Archive archive, BackupContext context) {
@@ -83,7 +87,7 @@ final class BackupMaintenance {
         this.merging = new RetryBackoff("merge changes", pause, context);
         // A bucket with a retention policy may refuse for days, and each request costs money.
         long longPause = Retention.periodNanos(context.pace());
-        this.replacing = new RetryBackoff("delete merged changes", longPause, context);
+        this.deletingMerged = new RetryBackoff("delete merged changes", longPause, context);
         this.expiring = new RetryBackoff("delete expired objects", longPause, context);
         this.offsetMillis = offsetMillis();
     }
@@ -95,19 +99,21 @@ final class BackupMaintenance {
         if (duties != null && !duties.session.equals(current)) {
             stop();
             duties = null;
-            List.of(checking, copying, merging, replacing, expiring).forEach(RetryBackoff::forget);
+            List.of(checking, copying, merging, deletingMerged, expiring)
+                    .forEach(RetryBackoff::forget);
         }
         if (duties == null && current != null) {
             duties = new Duties(current);
         }
-        // A suspect's keys may have been wrong before the alarm, and so may the newest copies.
+        // If the alarm CORRUPT suspects this member, its keys may have been wrong before the alarm,
+        // and so may the newest copies. The older copies must then stay.
         boolean mayExpire = isClockTrusted && !context.member().isSuspect();
         boolean hasWorked = duties != null && !duties.session.isLost && duties.doWork(mayExpire);
         context.progress().copiedParts = duties == null ? -1 : duties.copier.parts();
         return hasWorked;
     }
 
-    /** The time until the next step, unless the uploads move first. */
+    /** The time until the next step, unless an upload wakes the maintenance earlier. */
     long pauseNanos() {
         if (duties == null) {
             return BackupProgress.NEVER;
@@ -119,7 +125,7 @@ final class BackupMaintenance {
         if (duties.merger.hasDeletionsAhead()) {
             nanos = Math.min(nanos, context.pace().checkNanos());
         }
-        for (RetryBackoff each : List.of(checking, copying, merging, replacing, expiring)) {
+        for (RetryBackoff each : List.of(checking, copying, merging, deletingMerged, expiring)) {
             nanos = Math.min(nanos, each.nanosLeft());
         }
         return Math.max(POLL_NANOS, nanos);
@@ -128,22 +134,24 @@ final class BackupMaintenance {
     /** Releases the permit of a copy in progress, so that another keyspace can make a copy. */
     void stop() {
         if (duties != null) {
-            duties.copier.leavePlace();
+            duties.copier.releasePermit();
         }
     }
 
     /**
-     * Returns false for a while after the wall clock has jumped ahead. Such a clock would make
-     * everything look expired, so it gets time to be corrected.
+     * Notes whether the wall clock has jumped ahead by more than a heartbeat interval, and returns
+     * false for a while after that. Such a clock would make everything look expired, so it gets
+     * time to be corrected.
      */
     private boolean checkClock() {
         long offset = offsetMillis();
         if (offset - offsetMillis > context.pace().beatsMillis(1)) {
             hasJumped = true;
-            jumpNanos = context.clock().monotonicNanos();
+            lastJumpNanos = context.clock().monotonicNanos();
         }
         offsetMillis = offset;
-        return !hasJumped || context.hasPassed(Retention.periodNanos(context.pace()), jumpNanos);
+        return !hasJumped
+                || context.hasPassed(Retention.periodNanos(context.pace()), lastJumpNanos);
     }
 
     private long offsetMillis() {

@@ -14,14 +14,17 @@ import org.jspecify.annotations.Nullable;
  * also grows while a call to the target hangs. Any thread.
  */
 final class BackupProgress {
-    /** Stands for a time or a pause that does not exist. */
+    /** Stands for a time that is not set, or for a pause without an end. */
     static final long NEVER = Long.MAX_VALUE;
 
     /** After a successful check, new uploads count as restorable for this many check intervals. */
     private static final int CHECKS_VALID = 6;
 
     private static final double NANOS_PER_SECOND = 1e9;
+
+    /** The lag that counts as trouble while nothing is known to be restorable. */
     private static final double FIRST_CHECK_SECONDS = 5;
+
     private static final double LAG_SECONDS_MAX = 60;
 
     /** The index up to which changes should be uploaded without waiting for the interval. */
@@ -30,25 +33,28 @@ final class BackupProgress {
     /** The index up to which the target should be checked without waiting for the interval. */
     final AtomicLong wantedCheck = new AtomicLong();
 
-    /** Whether the target should be checked again, although nothing has changed. */
-    final AtomicBoolean isDoubted = new AtomicBoolean();
+    /**
+     * Whether the target should be checked now, although nothing has been uploaded since the last
+     * check.
+     */
+    final AtomicBoolean isRecheckWanted = new AtomicBoolean();
 
-    /** A full copy should start at this index or later. */
+    /** A new full copy is wanted unless the newest one began at this index or later. */
     final AtomicLong wantedCopy = new AtomicLong();
 
     /** The last error of each kind of work that keeps failing. */
     final Map<String, String> problems = new ConcurrentSkipListMap<>();
 
-    /** Null unless this member writes a segment. */
+    /** The session in which this member writes to the target; null while it does not. */
     volatile @Nullable WriterSession session;
 
     /** Since when the oldest change waits for its upload. */
     volatile long waitingSinceNanos = NEVER;
 
-    /** Since when this member has led without a backup that has all uploads. */
+    /** Since when this member has led without being sure that all uploads can be restored. */
     volatile long brokenSinceNanos = NEVER;
 
-    /** The parts of the copy in progress; -1 if there is none. */
+    /** How many parts the copy in progress has stored; -1 if there is none. */
     volatile int copiedParts = -1;
 
     private final BackupLeadership member;
@@ -72,13 +78,17 @@ final class BackupProgress {
         return current == null || current.isLost || !current.isLedBy(member) ? null : current.proof;
     }
 
-    /** Whether whatever is uploaded can be restored. */
+    /** Whether everything that has been uploaded can be restored, according to a recent check. */
     boolean isWhole() {
         WriterSession current = session;
         WriterSession.Proof proof = proof(current);
         return current != null && proof != null && extendsToUploads(current, proof);
     }
 
+    /**
+     * Whether a check has found no gap, and is so recent that the uploads since then count as
+     * restorable too. An idle keyspace's check lasts longer.
+     */
     private boolean extendsToUploads(WriterSession current, WriterSession.Proof proof) {
         long nanos = validNanos + (proof.reaches(current.uploaded.moment()) ? quiescentNanos : 0);
         return proof.isWhole() && clock.monotonicNanos() - proof.nanos() < nanos;
@@ -99,7 +109,10 @@ final class BackupProgress {
         return since == NEVER || !member.leads() ? 0 : secondsSince(since);
     }
 
-    /** Whether an operator should look. A new leader gets a moment for its first check. */
+    /**
+     * Whether the backup keeps failing or lags too far behind. A new leader gets a few seconds for
+     * its first check.
+     */
     boolean isInTrouble() {
         return !problems.isEmpty()
                 || lagSeconds() > (restorable() == null ? FIRST_CHECK_SECONDS : LAG_SECONDS_MAX);

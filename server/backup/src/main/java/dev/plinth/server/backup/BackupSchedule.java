@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
  * @param copyIntervalMillis time between two full copies
  * @param retentionMillis how far back a restore must be able to go
  * @param retainedCopies how many full copies stay, however old they are
- * @param objectBytes the size of a delta or a part, before its compression
+ * @param objectBytes the size of one object in the target, before its compression
  */
 public record BackupSchedule(
         long intervalNanos,
@@ -25,7 +25,10 @@ public record BackupSchedule(
      */
     public static final int OBJECT_BYTES = 4 << 20;
 
-    /** A smaller size, because many keyspaces upload at the same time. */
+    /**
+     * The size of an object of a keyspace. It is smaller, because many keyspaces upload at the same
+     * time.
+     */
     private static final int KEYSPACE_OBJECT_BYTES = 1 << 20;
 
     static BackupSchedule of(BackupConfig config, Pace pace) {
@@ -43,10 +46,11 @@ public record BackupSchedule(
      *
      * @param heartbeatNanos the longest time without an upload. Other waits are multiples of it
      * @param checkNanos the time between two checks of the target
-     * @param checksEachUpload whether an upload counts only if the segment's label is still there
-     * @param mergedDeltas how many small deltas become one
-     * @param quiescentNanos the time between two checks while nothing changes; 0 if the backup is
-     *     the member's own, which does not quiesce
+     * @param checksEachUpload whether the leader checks after each upload that the target still has
+     *     its folder's label. That detects an unmounted volume
+     * @param mergedDeltas how many small objects with changes are merged into one
+     * @param quiescentNanos the time between two checks while nothing changes; 0 for the main
+     *     store, which keeps sending heartbeats and checking while it is idle
      */
     public record Pace(
             long heartbeatNanos,
@@ -60,18 +64,28 @@ public record BackupSchedule(
          * The pace for a directory. It checks often, because requests are free, and an unmounted
          * volume takes uploads without an error.
          */
-        public static final Pace DIRECTORY = new Pace(MINUTE, MINUTE / 6, true, 300);
+        public static final Pace DIRECTORY =
+                new Pace(MINUTE, MINUTE / 6, /* checksEachUpload= */ true, /* mergedDeltas= */ 300);
 
         /** The pace for an S3 bucket, where each request costs money. */
-        public static final Pace BUCKET = new Pace(MINUTE, MINUTE, false, 300);
+        public static final Pace BUCKET =
+                new Pace(MINUTE, MINUTE, /* checksEachUpload= */ false, /* mergedDeltas= */ 300);
 
-        /** A pace that does not quiesce. */
+        /** Creates a pace for the main store. */
         public Pace(
                 long heartbeatNanos, long checkNanos, boolean checksEachUpload, int mergedDeltas) {
-            this(heartbeatNanos, checkNanos, checksEachUpload, mergedDeltas, 0);
+            this(
+                    heartbeatNanos,
+                    checkNanos,
+                    checksEachUpload,
+                    mergedDeltas,
+                    /* quiescentNanos= */ 0);
         }
 
-        /** This pace for one of many keyspaces. It sends no heartbeats. */
+        /**
+         * Derives the pace for a keyspace. It sends no heartbeats, and checks once per heartbeat
+         * interval, or every 360 intervals while it is idle.
+         */
         Pace forKeyspace() {
             return new Pace(
                     heartbeatNanos,

@@ -29,13 +29,17 @@ final class BackupService {
     }
 
     void attach(RunningMember member) {
-        member.serve(InsightCalls.BACKUP_STATUS, (_, call) -> respond(call, 0));
+        member.serve(InsightCalls.BACKUP_STATUS, (_, call) -> respond(call, /* awaitedIndex= */ 0));
         member.serve(
                 InsightCalls.BACKUP_NOW,
                 (request, call) ->
                         context.threads().background().execute(() -> hurry(request, call)));
     }
 
+    /**
+     * Asks for a backup now if this member leads, and responds with the status. It blocks until an
+     * entry has passed through the log.
+     */
     private void hurry(StringValue request, UnaryCall call) {
         try {
             boolean isFull = InsightCalls.decode(request, BackupReport.Request.class).full();

@@ -5,17 +5,19 @@ import java.util.List;
 /**
  * The state of a member's backup, as {@code plinth ctl backup status} shows it.
  *
- * @param isInCharge whether it leads. Otherwise it knows nothing about the rest
- * @param history the name of the history that it writes; empty if there is none yet
+ * @param isInCharge whether the member leads, and so makes the backup. If not, it knows nothing
+ *     about what the target has
+ * @param history the name of the history, which is a series of copies and changes without a gap,
+ *     that it writes; empty if there is none yet
  * @param key the ID of the key that it encrypts with; empty if it has none
  * @param revision the newest revision that can be restored with that key; 0 if there is none
  * @param time when the cluster had that state; empty if there is none
  * @param lagSeconds the age of the oldest change that cannot be restored
  * @param checkedSeconds how long ago it checked the target; -1 if it has not yet
- * @param checkedIndex that check found all changes up to this entry of the log
+ * @param checkedIndex the log index up to which that check found all changes
  * @param copyTime when the newest usable full copy was finished; empty if there is none
- * @param copyIndex the entry at which that copy began
- * @param copiedParts the parts of the copy in progress; -1 if there is none
+ * @param copyIndex the log index at which that copy began
+ * @param copiedParts how many parts the copy in progress has stored; -1 if there is none
  * @param problems what keeps failing
  */
 public record BackupStatus(

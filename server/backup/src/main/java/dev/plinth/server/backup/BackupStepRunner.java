@@ -7,9 +7,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the steps of one kind of work on shared threads, one at a time. Each step queues behind
- * those of the other keyspaces. While there is nothing to do, it has no task and at most one timer,
- * which is called its alarm here. Any thread.
+ * Runs the steps of one kind of backup work, such as a keyspace's uploads, on shared threads, one
+ * at a time. Each step queues behind those of the other keyspaces. While there is nothing to do, it
+ * has no task and at most one timer, which is called its alarm here. Any thread.
  */
 final class BackupStepRunner {
     /** Runs a short task later. */
@@ -30,8 +30,8 @@ final class BackupStepRunner {
     private boolean isClosed;
 
     /**
-     * @param step returns the time until the next one, or {@link BackupProgress#NEVER}. It must not
-     *     throw
+     * @param step does one step, and returns the nanoseconds until the next one, or {@link
+     *     BackupProgress#NEVER}. It must not throw
      */
     BackupStepRunner(Executor threads, Alarms alarms, LongSupplier step) {
         this.threads = threads;
@@ -39,6 +39,7 @@ final class BackupStepRunner {
         this.step = step;
     }
 
+    /** Runs a step as soon as possible. If one is running, another follows it. */
     synchronized void wake() {
         isWoken = true;
         if (!hasTask && !isClosed) {
@@ -49,7 +50,7 @@ final class BackupStepRunner {
     }
 
     /** Runs a step soon, unless an alarm is set. In that case, the step waits for the alarm. */
-    synchronized void wakeInTime() {
+    synchronized void wakeUnlessScheduled() {
         if (alarm == null) {
             wake();
         }
@@ -90,7 +91,7 @@ final class BackupStepRunner {
         }
     }
 
-    /** Allows no further step. The result completes when none runs. */
+    /** Allows no further step. The result completes when no step is running any more. */
     synchronized CompletableFuture<Void> close() {
         isClosed = true;
         cancelAlarm();

@@ -18,8 +18,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Checks regularly that the newest state can be restored with this member's key. It lists what a
  * restore would read: the newest copy and the changes since, however long the retention is. Each
- * time, it also reads one more part and delta. It uploads lost changes again if the journal still
- * has them, and otherwise asks for a new copy. One thread uses it, for one {@link WriterSession}.
+ * time, it also reads one more part of that copy and one more delta, which is an object with
+ * changes. It uploads lost changes again if the journal still has them, and otherwise asks for a
+ * new copy. One thread uses it, for one {@link WriterSession}.
  */
 final class BackupVerifier {
     /**
@@ -40,16 +41,23 @@ final class BackupVerifier {
     private long checkedNanos;
     private long checkedIndex;
 
-    /** Whether the last delta of the earlier leaders has been read. */
-    private boolean isHandoverRead;
+    /** Whether {@link #inheritedDelta} has been read. */
+    private boolean isInheritedDeltaRead;
 
+    // How far sample() has read the parts of the copy and the deltas, and the delta that it reads
+    // next.
     private @Nullable Copy sampledCopy;
     private int sampledParts;
     private long sampledIndex;
     private @Nullable Delta nextSample;
-    private @Nullable Delta handover;
 
-    /** The end of the changes at the last repair, until a check finds none missing. */
+    /**
+     * The last delta from before this session that a restore would read. It is read once, before
+     * the first check counts.
+     */
+    private @Nullable Delta inheritedDelta;
+
+    /** The moment from which changes were last uploaded again; null once a check finds no gap. */
     private @Nullable Moment repairedFrom;
 
     BackupVerifier(
@@ -69,10 +77,10 @@ final class BackupVerifier {
     long pauseNanos() {
         BackupSchedule.Pace pace = context.pace();
         WriterSession.Proof proof = session.proof;
-        boolean quiesces =
+        boolean isIdleKeyspace =
                 pace.quiesces() && proof != null && proof.reaches(session.uploaded.moment());
         return context.nanosLeft(
-                quiesces ? pace.quiescentNanos() : pace.checkNanos(), checkedNanos);
+                isIdleKeyspace ? pace.quiescentNanos() : pace.checkNanos(), checkedNanos);
     }
 
     /** Does one step, if one is due. Returns whether it did. */
@@ -81,7 +89,7 @@ final class BackupVerifier {
         long wanted = context.progress().wantedCheck.get();
         isDue |=
                 pauseNanos() <= 0 || (checkedIndex < wanted && wanted <= uploaded.moment().index());
-        isDue |= context.progress().isDoubted.getAndSet(false);
+        isDue |= context.progress().isRecheckWanted.getAndSet(false);
         if (!isDue) {
             return false;
         }
@@ -102,11 +110,14 @@ final class BackupVerifier {
         BackupHistory history = listing.history(own);
         WriterSession.Proof proof = prove(history, uploaded.moment());
         Copy copy = proof.copy();
-        if (copy != null && !isHandoverRead && handover != null && !isReadable(handover.name())) {
+        if (copy != null
+                && !isInheritedDeltaRead
+                && inheritedDelta != null
+                && !isReadable(inheritedDelta.name())) {
             return false;
         }
-        isHandoverRead |= copy != null;
-        publish(proof);
+        isInheritedDeltaRead |= copy != null;
+        storeAndWarnOfLoss(proof);
         if (copy == null || proof.reached() == null) {
             return true;
         }
@@ -124,21 +135,26 @@ final class BackupVerifier {
             if (session.hasOwnKeySince(history, copy.start())
                     && copy.partNames().stream().noneMatch(unreadable::contains)
                     && archive.hasAllParts(copy)) {
-                handover = null;
+                inheritedDelta = null;
                 nextSample = null;
                 Moment reached = history.follow(copy.start(), this::noteIfUsable);
                 if (reached.index() >= copy.ready().index()) {
                     boolean isWhole = reached.index() >= uploaded.index();
                     boolean wantsCopy =
                             !isNewest
-                                    || (!isWhole && repairable(reached) == null)
+                                    || (!isWhole && journalPlaceForRepair(reached) == null)
                                     || history.since(copy.start().index()).size() > SEGMENTS_MAX;
                     return new WriterSession.Proof(copy, reached, isWhole, wantsCopy, checkedNanos);
                 }
             }
             isNewest = false;
         }
-        return new WriterSession.Proof(null, null, false, true, checkedNanos);
+        return new WriterSession.Proof(
+                /* copy= */ null,
+                /* reached= */ null,
+                /* isWhole= */ false,
+                /* wantsCopy= */ true,
+                checkedNanos);
     }
 
     /** Notes a delta that a restore would read. Returns false if it is of no use. */
@@ -147,7 +163,7 @@ final class BackupVerifier {
             return false;
         }
         if (delta.after().index() < session.first.moment().index()) {
-            handover = delta;
+            inheritedDelta = delta;
         }
         if (nextSample == null && delta.last().index() > sampledIndex) {
             nextSample = delta;
@@ -155,7 +171,7 @@ final class BackupVerifier {
         return true;
     }
 
-    private void publish(WriterSession.Proof proof) {
+    private void storeAndWarnOfLoss(WriterSession.Proof proof) {
         WriterSession.Proof before = session.proof;
         session.proof = proof;
         boolean wasIntact = before == null ? proof.copy() != null : before.isWhole();
@@ -175,14 +191,20 @@ final class BackupVerifier {
         }
     }
 
-    private Journal.@Nullable Place repairable(Moment reached) {
+    /**
+     * Returns the journal's place after a moment; null unless the journal has all changes since.
+     */
+    private Journal.@Nullable Place journalPlaceForRepair(Moment reached) {
         Journal.Place place = context.journal().find(reached);
         return place != null && context.journal().hasAllAfter(place) ? place : null;
     }
 
-    /** Uploads the next of the lost changes again. Returns whether it did. */
+    /**
+     * Uploads the next delta of the lost changes again. Returns false if the journal does not have
+     * them.
+     */
     private boolean repair(Moment reached, Journal.Place uploaded) throws IOException {
-        Journal.Place from = repairable(reached);
+        Journal.Place from = journalPlaceForRepair(reached);
         if (from == null) {
             return false;
         }
@@ -224,7 +246,8 @@ final class BackupVerifier {
             var _ = archive.read(name);
             return true;
         } catch (BadObjectException | WrongKeyException e) {
-            // If the volume has just gone, the object is not to blame.
+            // Fail instead if the whole volume has just been unmounted, because the object may then
+            // be intact.
             session.requireLabel(archive);
             context.log().warn("cannot read an object of the backup", "error", e.getMessage());
             unreadable.add(name);

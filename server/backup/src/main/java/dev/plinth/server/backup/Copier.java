@@ -25,6 +25,10 @@ import org.jspecify.annotations.Nullable;
  * WriterSession}.
  */
 final class Copier {
+    /**
+     * A copy in progress. Its draft is the stored description from which another leader can resume
+     * it.
+     */
     private static final class Job {
         private final CopyDraft draft;
         private final DatabaseScan scan;
@@ -38,6 +42,7 @@ final class Copier {
         /** A part that is read but not stored. */
         private @Nullable Chunk part;
 
+        /** The moment after the last part was read; null until then. */
         private @Nullable Moment ready;
 
         Job(CopyDraft draft, DatabaseScan scan, CompletableFuture<Void> prepared) {
@@ -50,7 +55,7 @@ final class Copier {
             return new Copy.Run(draft.segment(), draft.id(), parts);
         }
 
-        /** Frees its memory. A part that is not stored will be read again. */
+        /** Frees the job's memory. A part that is not stored will be read again. */
         void dropPart() {
             if (part != null) {
                 part = null;
@@ -69,11 +74,17 @@ final class Copier {
     private @Nullable Job job;
     private boolean mayResume = true;
 
-    /** Whether a copy was refused. It stays due, because only a new start ends that failure. */
+    /**
+     * Whether a copy was refused because this member may have wrong keys. A copy then stays due,
+     * because the reported failure only ends when a step succeeds.
+     */
     private boolean isRefused;
 
-    /** Whether it has one of the places of {@link Backup.Shared#copies}, or waits for one. */
-    private boolean hasPlace;
+    /**
+     * Whether this copier holds a permit of {@link Backup.Shared#copies}. Only a keyspace needs
+     * one.
+     */
+    private boolean hasPermit;
 
     private boolean isWaiting;
 
@@ -81,7 +92,7 @@ final class Copier {
      * The result of the last check before the latest copy was finished. It does not know that copy,
      * so it must not cause another one.
      */
-    private WriterSession.@Nullable Proof outdated;
+    private WriterSession.@Nullable Proof checkBeforeLastCopy;
 
     /**
      * @param onCopy runs after each complete copy
@@ -116,15 +127,15 @@ final class Copier {
         try {
             return step();
         } catch (ShareExceededException e) {
-            // This may last for days, in which the other keyspaces need the place.
+            // This may last for days, in which the other keyspaces need the permit.
             if (job != null) {
                 job.dropPart();
             }
-            leavePlace();
+            releasePermit();
             throw e;
         } finally {
             if (job == null) {
-                leavePlace();
+                releasePermit();
             }
         }
     }
@@ -134,19 +145,19 @@ final class Copier {
         return isWaiting;
     }
 
-    private boolean takePlace() {
+    private boolean tryTakePermit() {
         Backup.Shared shared = context.shared();
-        hasPlace = hasPlace || (shared != null && shared.copies().tryAcquire());
-        return hasPlace || shared == null;
+        hasPermit = hasPermit || (shared != null && shared.copies().tryAcquire());
+        return hasPermit || shared == null;
     }
 
     /**
      * Lets another keyspace make a copy in place of this one. Also call this after the last step.
      */
-    void leavePlace() {
+    void releasePermit() {
         Backup.Shared shared = context.shared();
-        if (hasPlace && shared != null) {
-            hasPlace = false;
+        if (hasPermit && shared != null) {
+            hasPermit = false;
             shared.copies().release();
         }
     }
@@ -154,7 +165,8 @@ final class Copier {
     private boolean step() throws IOException {
         isWaiting = false;
         if (context.member().hasCorruptAlarm()) {
-            // A draft does not say who has written its parts, and that may have been a suspect.
+            // A draft does not say who has written its parts, and that member may have had wrong
+            // keys.
             mayResume = false;
         }
         Job running = job;
@@ -169,18 +181,18 @@ final class Copier {
                             + " once it is disarmed, or a member leads that it does not suspect");
         }
         if (running == null) {
-            isWaiting = !takePlace();
+            isWaiting = !tryTakePermit();
             return !isWaiting && start();
         }
         Moment ready = running.ready;
         return ready == null
-                ? running.prepared.isDone() && takePlace() && writePart(running)
+                ? running.prepared.isDone() && tryTakePermit() && writePart(running)
                 : complete(running, ready);
     }
 
     private boolean isDue() {
         WriterSession.Proof proof = session.proof;
-        if (proof == null || proof.equals(outdated)) {
+        if (proof == null || proof.equals(checkBeforeLastCopy)) {
             return false;
         }
         Copy newest = proof.copy();
@@ -196,7 +208,8 @@ final class Copier {
         long nowMillis = context.clock().wallMillis();
         long interval = context.schedule().copyIntervalMillis();
         if (!context.pace().quiesces()) {
-            // A copy from the future has a wrong time, or else this member has.
+            // A copy from far in the future counts as old too, because either its time or this
+            // member's clock is wrong.
             return Math.abs(nowMillis - copy.ready().millis()) >= interval;
         }
         // Each keyspace has its own offset in the interval, so that keyspaces which were created
@@ -244,17 +257,19 @@ final class Copier {
     private @Nullable Job resume(Backend database) throws IOException {
         SegmentListing listing = new SegmentListing(archive);
         BackupHistory history = listing.history(listing.segment(session.segment));
-        CopyDraft left = newestDraft(history);
-        if (left == null
-                || !session.hasOwnKeySince(history, left.start())
-                || history.follow(left.start(), _ -> true).index()
+        CopyDraft unfinished = newestDraft(history);
+        // The changes since the start of that copy must all have this member's key, and must lead
+        // up to this session without a gap.
+        if (unfinished == null
+                || !session.hasOwnKeySince(history, unfinished.start())
+                || history.follow(unfinished.start(), _ -> true).index()
                         < session.first.moment().index()) {
             return null;
         }
-        List<Copy.Run> runs = new ArrayList<>(left.earlier());
-        runs.add(archive.stored(left.segment(), left.id()));
+        List<Copy.Run> runs = new ArrayList<>(unfinished.earlier());
+        runs.add(archive.stored(unfinished.segment(), unfinished.id()));
         runs.removeIf(run -> run.parts() == 0);
-        DatabaseScan scan = scan(database, left.start());
+        DatabaseScan scan = scan(database, unfinished.start());
         if (runs.isEmpty() || !resumeAfter(scan, runs.getLast())) {
             return null;
         }
@@ -269,7 +284,7 @@ final class Copier {
         // come back unless the older values are gone here too.
         BackupLeadership member = context.member();
         return new Job(
-                draft(left.start(), runs),
+                draft(unfinished.start(), runs),
                 scan,
                 member.catchUp().thenCompose(_ -> member.finishCompactions()));
     }
@@ -314,13 +329,15 @@ final class Copier {
     private boolean writePart(Job running) throws IOException {
         Chunk part = running.part;
         if (part == null) {
-            // A scan that has failed halfway cannot go on.
+            // Drop the job until the part is read, so that an exception ends it: a scan that has
+            // failed halfway cannot go on.
             job = null;
             BackupLeadership.require(running.prepared);
             part = running.scan.nextPart();
             running.part = part;
             job = running;
         }
+        // A copy that ends with this part needs no draft, because there is nothing left to resume.
         if (!running.isDraftStored && !running.scan.isDone()) {
             countWritten(archive.write(running.draft));
             running.isDraftStored = true;
@@ -330,6 +347,8 @@ final class Copier {
         running.parts++;
         if (running.scan.isDone()) {
             Journal.Place now = context.journal().end();
+            // The journal has no end if a leader's snapshot has replaced the database. The copy is
+            // then of no use.
             if (now == null) {
                 job = null;
             } else {
@@ -339,6 +358,10 @@ final class Copier {
         return true;
     }
 
+    /**
+     * Marks the copy as complete, once the changes up to {@code ready} are uploaded. Until then, it
+     * asks for their upload and returns false.
+     */
     private boolean complete(Job running, Moment ready) throws IOException {
         if (session.uploaded.moment().index() < ready.index()) {
             context.progress().wantedUpload.accumulateAndGet(ready.index(), Math::max);
@@ -360,7 +383,7 @@ final class Copier {
                         "parts",
                         parts());
         job = null;
-        outdated = session.proof;
+        checkBeforeLastCopy = session.proof;
         onCopy.run();
         return true;
     }

@@ -22,15 +22,16 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads all rows of a database in parts, each in its own short transaction. A snapshot would keep
- * the file from reusing its pages, so the file would keep growing while a slow target receives the
- * copy.
+ * Reads all rows of a database in parts, each in its own short transaction. This is for a backup's
+ * full copy. One long transaction would keep the file from reusing its pages, so the file would
+ * keep growing while a slow target receives the copy.
  *
  * <p>The rows therefore come from different moments. A restore makes them consistent by applying
- * the changes that were made during the scan. For that, the order matters. The mark of the last
- * finished compaction is read before any key. Revisions are read from the newest to the oldest,
- * because a compaction deletes in the other direction: if the scan misses the deletion of a key, it
- * also misses the key's older values.
+ * the changes that were made during the scan. For that, the order matters. The small buckets, which
+ * are all but the one with the keys' revisions, come first. So the mark of the last finished
+ * compaction is read before any key. Revisions are read from the newest to the oldest, because a
+ * compaction deletes in the other direction: if the scan misses the deletion of a key, it also
+ * misses the key's older values.
  */
 final class DatabaseScan {
     private final Backend backend;
@@ -48,7 +49,7 @@ final class DatabaseScan {
 
     private ByteBuffer part = ByteBuffer.allocate(0);
 
-    // Where the last part began.
+    // Where the last part began, for rewind().
     private List<SchemaBucket> earlierBuckets = List.of();
     private byte @Nullable [] earlierNext;
     private byte @Nullable [] earlierRevisionsBelow;
@@ -59,18 +60,20 @@ final class DatabaseScan {
     DatabaseScan(Backend backend, long revision, int partBytes) {
         this.backend = backend;
         this.partBytes = partBytes;
-        this.revisionsBelow = RevisionKey.encode(revision + 1, 0, false);
+        this.revisionsBelow =
+                RevisionKey.encode(revision + 1, /* sub= */ 0, /* tombstone= */ false);
         buckets.addAll(List.of(SchemaBucket.values()));
         buckets.remove(SchemaBucket.KEY);
     }
 
     /**
-     * Goes on after a part of an earlier scan. The database must have finished all compactions that
-     * the earlier scan's database had begun.
+     * Continues after a part that an earlier scan has stored, given by its name and content. The
+     * database must have finished all compactions that the earlier scan's database had begun.
      *
      * @return false if that scan had not reached the revisions, so that there is little to gain
      */
     boolean resumeAfter(String name, byte[] content) throws IOException {
+        // This list only gets the part's first revision, which is its lowest.
         List<MemorySegment> revisions = new ArrayList<>();
         RecordFormat.rows(
                 name,
@@ -105,6 +108,7 @@ final class DatabaseScan {
             if (part.position() < partBytes) {
                 readRevisions(cursor(read, SchemaBucket.KEY, used));
             }
+            // Verify the checksums of the pages now that their bytes are copied.
             used.recheck();
             return new Chunk(part.array(), part.position());
         }
@@ -160,7 +164,10 @@ final class DatabaseScan {
         }
     }
 
-    /** Returns the size of the cursor's row. */
+    /**
+     * Points {@link #key} and {@link #value} at the cursor's row, and returns the row's encoded
+     * size.
+     */
     private int load(Cursor cursor) {
         cursor.key(key);
         cursor.value(value);

@@ -10,10 +10,11 @@ import java.util.Deque;
 import java.util.List;
 
 /**
- * Replaces many small deltas by one. It writes the merged delta from the journal, so it downloads
- * nothing. It deletes the small deltas only after it has read the merged one back. It overwrites
- * nothing, and it stops while the target refuses deletions, as merging would then only add objects.
- * One thread uses it, for one {@link WriterSession}.
+ * Replaces many small deltas, which are the backup's objects with changes, by one. It writes the
+ * merged delta from the member's journal in memory, so it downloads nothing. It deletes the small
+ * deltas only after it has read the merged one back. It overwrites nothing, and it stops while the
+ * target refuses deletions, as merging would then only add objects. One thread uses it, for one
+ * {@link WriterSession}.
  */
 final class DeltaMerger {
     /** If fewer deltas than this fill an object, they are large already, and are not merged. */
@@ -27,8 +28,13 @@ final class DeltaMerger {
     private final DeltaWriter writer;
     private final BackupContext context;
     private final Deque<Merged> merged = new ArrayDeque<>();
+
+    /** Where the next merged delta begins. */
     private Journal.Place from;
+
+    /** How many deltas the session had uploaded up to {@link #from}. */
     private long deltasBefore;
+
     private boolean isDeletionRefused;
 
     DeltaMerger(WriterSession session, Archive archive, DeltaWriter writer, BackupContext context) {
@@ -45,15 +51,19 @@ final class DeltaMerger {
         Journal.Place to = session.uploaded;
         long deltas = count - deltasBefore;
         long bytes = to.position() - from.position();
+        // A merged delta must fit into one object, and the journal must still have its entries.
         long bytesMax =
                 Math.min(context.schedule().objectBytes(), context.journal().likelyBytes() / 2);
+        // Merge at three quarters of that size, so that the latest delta is likely to fit too.
         if (deltas < context.pace().mergedDeltas() && bytes < bytesMax * 3 / 4) {
             return false;
         }
-        boolean isWorth =
+        boolean isWorthMerging =
                 deltas >= Math.min(DELTAS_MIN, context.pace().mergedDeltas()) && bytes > 0;
         DeltaWriter.Written written =
-                isWorth && !isDeletionRefused ? writer.write(session.segment, from, bytes) : null;
+                isWorthMerging && !isDeletionRefused
+                        ? writer.write(session.segment, from, bytes)
+                        : null;
         if (written != null) {
             merged.add(new Merged(written.delta(), context.clock().monotonicNanos()));
         }
@@ -66,7 +76,10 @@ final class DeltaMerger {
         return !merged.isEmpty();
     }
 
-    /** Deletes what a merged delta replaces, once readers have had time to see that. */
+    /**
+     * Deletes the deltas that the oldest merged one replaces, once readers have had time to see it.
+     * Returns whether it did a step.
+     */
     boolean deleteReplaced() throws IOException {
         Merged oldest = merged.peek();
         if (oldest == null || !context.hasPassed(context.pace().checkNanos(), oldest.nanos())) {
@@ -83,6 +96,7 @@ final class DeltaMerger {
             }
         }
         if (isReadable(delta)) {
+            // The flag stays set if a deletion throws.
             isDeletionRefused = true;
             for (String name : replaced) {
                 archive.delete(name);

@@ -5,12 +5,15 @@ import dev.plinth.server.backup.archive.Delta;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** Stores entries of the journal as deltas. One thread. */
+/**
+ * Stores entries of the member's journal in the backup's target, as objects called deltas. One
+ * thread.
+ */
 final class DeltaWriter {
     /**
      * A stored delta.
      *
-     * @param end the place after it
+     * @param end the journal's place after the delta's last entry
      */
     record Written(Delta delta, Journal.Place end) {}
 
@@ -24,13 +27,16 @@ final class DeltaWriter {
     }
 
     /**
-     * Stores the entries after a place, as far as one delta has room. There must be some.
+     * Stores as many of the entries after {@code from} as fit into one delta. There must be at
+     * least one.
      *
      * @param bytes the size of these entries in the journal
      * @return null if the journal no longer has them
      */
     @Nullable Written write(String segment, Journal.Place from, long bytes) throws IOException {
         int objectBytes = context.schedule().objectBytes();
+        // Only the main store keeps its buffer between calls. With many keyspaces, that would take
+        // too much memory.
         boolean keepsBuffer = !context.pace().quiesces();
         if (keepsBuffer && buffer.length < Math.min(bytes, objectBytes)) {
             buffer = new byte[(int) Math.min(2 * bytes, objectBytes)];
@@ -40,7 +46,7 @@ final class DeltaWriter {
         if (batch == null) {
             return null;
         }
-        Delta delta = new Delta(segment, from.moment(), batch.end().moment(), 0);
+        Delta delta = new Delta(segment, from.moment(), batch.end().moment(), /* bytes= */ 0);
         context.metrics().writtenBytes.add(archive.write(delta.name(), batch.content()));
         return new Written(delta, batch.end());
     }

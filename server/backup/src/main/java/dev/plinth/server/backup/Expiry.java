@@ -22,8 +22,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lists the target once, and works out which objects can be deleted, because no restore within the
- * retention needs them. {@link Retention} deletes them.
+ * Lists a backup's target once, and works out which objects can be deleted, because no restore
+ * within the retention needs them. {@link Retention} deletes them.
+ *
+ * <p>A <em>segment</em> is a folder with full copies and changes of one cluster. A copy is stored
+ * in parts, and a <em>run</em> is a series of parts with the same ID.
  *
  * <p>A copy that stays keeps all changes since its start. The object that marks a copy as complete
  * is deleted before its parts, so an interruption leaves no copy that looks complete but is not.
@@ -31,6 +34,10 @@ import org.jspecify.annotations.Nullable;
  * a long time.
  */
 final class Expiry {
+    /**
+     * How long another cluster must have written nothing before its segments are deleted, unless
+     * the retention is longer.
+     */
     private static final long FOREIGN_MILLIS = TimeUnit.DAYS.toMillis(30);
 
     /**
@@ -47,7 +54,7 @@ final class Expiry {
 
     /** The names of objects to delete, which are listed only as they are needed. */
     interface Names {
-        /** Null after the last one. */
+        /** Returns the next name; null after the last one. */
         @Nullable String next() throws IOException;
     }
 
@@ -72,7 +79,7 @@ final class Expiry {
     /**
      * Returns the objects to delete, in the order of their deletion.
      *
-     * @param proven the copy on which the reported revision rests
+     * @param proven the copy that the last check has found restorable, which must stay
      * @param running the copy in progress
      */
     List<Names> plan(@Nullable Copy proven, @Nullable CopyDraft running) throws IOException {
@@ -90,12 +97,12 @@ final class Expiry {
             running.earlier().forEach(run -> neededRuns.add(run.id()));
         }
         Set<String> finishedRuns = new HashSet<>();
-        List<String> copies = new ArrayList<>();
+        List<String> expiredCopies = new ArrayList<>();
         for (Segment segment : managed) {
             for (Copy copy : segment.copies()) {
                 copy.runs().forEach(run -> finishedRuns.add(run.id()));
                 if (!kept.contains(copy)) {
-                    copies.add(copy.name());
+                    expiredCopies.add(copy.name());
                     context.log()
                             .info(
                                     "a full copy has expired",
@@ -106,9 +113,11 @@ final class Expiry {
                 }
             }
         }
-        List<Names> plan = new ArrayList<>(List.of(namesOf(copies)));
+        List<Names> plan = new ArrayList<>(List.of(namesOf(expiredCopies)));
         Map<String, Long> needed = neededChanges(managed, own, kept, running);
         for (Segment segment : managed) {
+            // This is null if no restore needs the segment. All of it then goes, with its label
+            // last, unless it is so new that its first copy may be in progress.
             Long afterIndex = needed.get(segment.name());
             boolean mayAwaitCopy =
                     segment.copies().isEmpty() && endMillis(segment) > abandonedMillis;
@@ -127,6 +136,7 @@ final class Expiry {
 
     /** The segments that this cluster's retention applies to, oldest first. */
     private List<Segment> managedSegments(Segment own) throws IOException {
+        // Collect this cluster's past: its own segment, the segments before that, and so on.
         List<Segment> past = new ArrayList<>(List.of(own));
         for (int i = 0; i < past.size(); i++) {
             for (Segment other : listing.segments()) {
@@ -135,26 +145,28 @@ final class Expiry {
                 }
             }
         }
-        Map<String, Long> lastSigns = new HashMap<>();
+        Map<String, Long> lastWriteMillisByHistory = new HashMap<>();
         for (Segment segment : listing.segments()) {
-            lastSigns.merge(listing.history(segment).name(), endMillis(segment), Math::max);
+            lastWriteMillisByHistory.merge(
+                    listing.history(segment).name(), endMillis(segment), Math::max);
         }
         long forgottenMillis = Math.min(retentionStartMillis, nowMillis - FOREIGN_MILLIS);
         List<Segment> managed = new ArrayList<>();
-        Set<Segment> shared = new HashSet<>();
+        Set<Segment> neededByOthers = new HashSet<>();
         for (Segment segment : listing.segments()) {
             BackupHistory history = listing.history(segment);
             if (past.contains(segment)
                     || segment.label() == null
-                    || lastSigns.getOrDefault(history.name(), nowMillis) < forgottenMillis) {
+                    || lastWriteMillisByHistory.getOrDefault(history.name(), nowMillis)
+                            < forgottenMillis) {
                 managed.add(segment);
             } else if (endMillis(segment) >= forgottenMillis) {
                 // Its cluster may still run, and needs what it wrote before its restarts.
-                history.stretches().forEach(stretch -> shared.add(stretch.segment()));
+                history.stretches().forEach(stretch -> neededByOthers.add(stretch.segment()));
             }
         }
-        shared.remove(own);
-        managed.removeAll(shared);
+        neededByOthers.remove(own);
+        managed.removeAll(neededByOthers);
         return managed;
     }
 
@@ -170,6 +182,8 @@ final class Expiry {
         if (!listing.succeeds(later, earlier)) {
             return listing.overtakes(listing.segment(session.segment), earlier);
         }
+        // If it ends at a higher index, this cluster may have been restored from it. Then it only
+        // counts once its cluster has been silent for a while.
         return earlier.endIndex() <= label.own().index()
                 || endMillis(earlier) < nowMillis - context.pace().beatsMillis(SILENT_BEATS);
     }
@@ -193,7 +207,10 @@ final class Expiry {
         return kept;
     }
 
-    /** The copies within the retention, and the last one before it. */
+    /**
+     * Returns the copies within the retention, and the last one before it. The list must be oldest
+     * first.
+     */
     private List<Copy> coveringRetention(List<Copy> copies) {
         int first = 0;
         for (int i = 0; i < copies.size(); i++) {
@@ -226,7 +243,8 @@ final class Expiry {
                 afterIndex = Math.min(afterIndex, running.start().index());
             }
             if (afterIndex != Long.MAX_VALUE) {
-                // One earlier, because a copy may lie in the segment that ends with its start.
+                // One index earlier, because a copy may lie in the segment that ends with its
+                // start.
                 for (BackupHistory.Stretch stretch : history.since(afterIndex - 1)) {
                     needed.merge(stretch.segment().name(), afterIndex, Math::min);
                 }
@@ -256,7 +274,7 @@ final class Expiry {
     }
 
     private Names deltas(String segment, long upToIndex) {
-        Archive.Deltas deltas = archive.deltas(segment, 0);
+        Archive.Deltas deltas = archive.deltas(segment, /* fromIndex= */ 0);
         return () -> {
             Delta delta = deltas.next();
             return delta != null && delta.last().index() <= upToIndex ? delta.name() : null;

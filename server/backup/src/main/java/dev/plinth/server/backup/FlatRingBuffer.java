@@ -24,10 +24,10 @@ final class FlatRingBuffer implements RingBuffer {
     @Override
     public void append(MemorySegment source, long at, long length) {
         long offset = end % capacity();
-        long first = Math.min(length, capacity() - offset);
-        MemorySegment.copy(source, at, memory, offset, first);
-        if (first < length) {
-            MemorySegment.copy(source, at + first, memory, 0, length - first);
+        long bytesBeforeWrap = Math.min(length, capacity() - offset);
+        MemorySegment.copy(source, at, memory, offset, bytesBeforeWrap);
+        if (bytesBeforeWrap < length) {
+            MemorySegment.copy(source, at + bytesBeforeWrap, memory, 0, length - bytesBeforeWrap);
         }
         end += length;
     }
@@ -35,10 +35,10 @@ final class FlatRingBuffer implements RingBuffer {
     @Override
     public void read(long position, MemorySegment target, long length) {
         long offset = position % capacity();
-        long first = Math.min(length, capacity() - offset);
-        MemorySegment.copy(memory, offset, target, 0, first);
-        if (first < length) {
-            MemorySegment.copy(memory, 0, target, first, length - first);
+        long bytesBeforeWrap = Math.min(length, capacity() - offset);
+        MemorySegment.copy(memory, offset, target, 0, bytesBeforeWrap);
+        if (bytesBeforeWrap < length) {
+            MemorySegment.copy(memory, 0, target, bytesBeforeWrap, length - bytesBeforeWrap);
         }
     }
 }

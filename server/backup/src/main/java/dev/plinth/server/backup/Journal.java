@@ -19,12 +19,14 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records in memory what the latest log entries have written to the database, in the format of a
- * delta. Every member keeps a journal, so a new leader has the changes that the old one did not
- * upload.
+ * Records in memory what the latest log entries have written to the database, in the format in
+ * which the backup uploads changes. Every member keeps a journal, so a new leader has the changes
+ * that the old one did not upload.
  *
  * <p>It has a limited size and never makes the apply loop wait for the target: new entries
- * overwrite the oldest. An entry costs a checksum of its data and one copy of its rows.
+ * overwrite the oldest. An entry costs a checksum of its data and one copy of its rows. Where
+ * changes are missing, the journal has a <em>hole</em>: an entry without rows whose size is {@link
+ * #HOLE}.
  *
  * <p>Any thread may read. A reader copies without the lock, and then checks with the lock that
  * nothing was overwritten in the meantime.
@@ -35,7 +37,9 @@ public final class Journal implements ChangeListener {
      */
     private static final int ENTRY_SHARE = 4;
 
-    /** In place of an entry's size: changes are missing up to this moment. */
+    /**
+     * The size in the header of a hole. It says that changes are missing up to the header's moment.
+     */
     static final int HOLE = -1;
 
     /**
@@ -60,7 +64,8 @@ public final class Journal implements ChangeListener {
     // Guarded by the backend's apply lock.
     private final List<Row> rows = new ArrayList<>();
     private final CRC32C crc = new CRC32C();
-    private final byte[] revisionKey = RevisionKey.encode(0, 0, true);
+    private final byte[] revisionKey =
+            RevisionKey.encode(/* main= */ 0, /* sub= */ 0, /* tombstone= */ true);
     private final MemorySegment revisionKeyMemory = MemorySegment.ofArray(revisionKey);
     private final Revisions measure = this::measureRevision;
     private final Revisions append = this::appendRevision;
@@ -70,14 +75,18 @@ public final class Journal implements ChangeListener {
     private final RingBuffer ring;
     private final ByteBuffer header = ByteBuffer.allocate(RecordFormat.ENTRY_BYTES);
     private final MemorySegment headerMemory = MemorySegment.ofArray(header.array());
-    private Backend followed;
-    private long oldest;
-    private long newest = -1;
-    private long lastHole = -1;
+    private Backend followedBackend;
+    private long oldestPosition;
+    private long newestPosition = -1;
+    private long lastHolePosition = -1;
 
-    /** The starts of two entries: one within the last quarter of the ring, and one before it. */
+    /**
+     * The position of a recent entry. It moves to the newest entry whenever a quarter of {@link
+     * #savedBytes} has been added since.
+     */
     private long newerMark;
 
+    /** The previous value of {@link #newerMark}. The {@link #tail} begins here. */
     private long olderMark;
 
     /** The place after the last entry that {@link #trim} has dropped. */
@@ -101,42 +110,51 @@ public final class Journal implements ChangeListener {
         this.store = store;
         this.clock = clock;
         this.ring = ring;
-        this.followed = backend.get();
-        followed.onChange(this);
+        this.followedBackend = backend.get();
+        followedBackend.onChange(this);
     }
 
     /** Returns an applier that also records each entry. */
     public ApplyLoop.EntryApplier around(ApplyLoop.EntryApplier applier) {
         return (data, offset, length, isNewer) -> {
             Backend current = followCurrentBackend();
-            long before = store.currentRevision();
-            // Between the client's request and its response, if this member leads.
+            long revisionBefore = store.currentRevision();
+            // Take the time before the entry is applied. On the leader, it then lies between the
+            // client's request and the response.
             long millis = clock.wallMillis();
             applier.apply(data, offset, length, isNewer);
             crc.reset();
             crc.update(data, offset, length);
-            record(current, before, (int) crc.getValue(), millis);
+            record(current, revisionBefore, (int) crc.getValue(), millis);
             afterEntry.run();
         };
     }
 
+    /**
+     * Returns the current database. If a leader's snapshot has replaced it, this listens to the new
+     * one, and records a hole for the skipped changes.
+     */
     private synchronized Backend followCurrentBackend() {
         if (isReplaced()) {
-            followed = backend.get();
-            followed.onChange(this);
+            followedBackend = backend.get();
+            followedBackend.onChange(this);
             rows.clear();
-            beginEntry(HOLE, 0, 0, 0, clock.wallMillis());
+            beginEntry(
+                    HOLE, /* index= */ 0, /* checksum= */ 0, /* revision= */ 0, clock.wallMillis());
         }
-        return followed;
+        return followedBackend;
     }
 
     /** Whether a leader's snapshot has replaced the database since the last entry. */
     @SuppressWarnings("ReferenceEquality")
     private boolean isReplaced() {
-        return backend.get() != followed;
+        return backend.get() != followedBackend;
     }
 
-    /** Rows from outside of an entry, such as a change of members, go with the next entry. */
+    /**
+     * Collects a changed row until its entry is recorded. Rows from outside of an entry, such as a
+     * change of members, go with the next entry.
+     */
     @Override
     public void changed(SchemaBucket bucket, byte[] key, byte @Nullable [] value) {
         rows.add(new Row(bucket, key, value));
@@ -160,7 +178,11 @@ public final class Journal implements ChangeListener {
         beforeCheckpoint = action;
     }
 
-    private synchronized void record(Backend from, long before, int checksum, long millis) {
+    /**
+     * Appends the entry that has just been applied: first the revisions of its keys, then its other
+     * rows. It measures them first, because the header has the size.
+     */
+    private synchronized void record(Backend from, long revisionBefore, int checksum, long millis) {
         long revision = store.currentRevision();
         entryBytes = RecordFormat.ENTRY_BYTES;
         for (int i = 0; i < rows.size(); i++) {
@@ -170,13 +192,13 @@ public final class Journal implements ChangeListener {
                             + row.key.length
                             + (row.value == null ? 0 : row.value.length);
         }
-        for (long main = before + 1; main <= revision; main++) {
+        for (long main = revisionBefore + 1; main <= revision; main++) {
             from.visitRevision(main, measure);
         }
         boolean fits = entryBytes <= ring.capacity() / ENTRY_SHARE;
         beginEntry(
                 fits ? (int) entryBytes : HOLE, from.applyingIndex(), checksum, revision, millis);
-        for (long main = before + 1; fits && main <= revision; main++) {
+        for (long main = revisionBefore + 1; fits && main <= revision; main++) {
             from.visitRevision(main, append);
         }
         for (int i = 0; fits && i < rows.size(); i++) {
@@ -194,6 +216,8 @@ public final class Journal implements ChangeListener {
             long main, int sub, boolean tombstone, MemorySegment memory, int at, int length) {
         RecordFormat.putRow(header.clear(), SchemaBucket.KEY, keyBytes(tombstone), length);
         ring.append(headerMemory, 0, RecordFormat.ROW_BYTES);
+        // The buffer always ends with the mark of a tombstone. For a put, the shorter length leaves
+        // it out.
         RevisionKey.write(revisionKey, main, sub);
         ring.append(revisionKeyMemory, 0, keyBytes(tombstone));
         ring.append(memory, at, length);
@@ -216,22 +240,24 @@ public final class Journal implements ChangeListener {
 
     /** Makes room for an entry and writes its start. */
     private void beginEntry(int size, long index, int checksum, long revision, long millis) {
-        while (ring.end() + Math.max(size, RecordFormat.ENTRY_BYTES) - oldest > ring.capacity()) {
-            oldest = loadHeader(oldest);
+        while (ring.end() + Math.max(size, RecordFormat.ENTRY_BYTES) - oldestPosition
+                > ring.capacity()) {
+            oldestPosition = loadHeaderAndSkip(oldestPosition);
         }
-        ring.release(oldest);
-        newest = ring.end();
-        lastHole = size == HOLE ? newest : lastHole;
-        if (newest - newerMark >= ring.savedBytes() / ENTRY_SHARE) {
+        ring.release(oldestPosition);
+        newestPosition = ring.end();
+        lastHolePosition = size == HOLE ? newestPosition : lastHolePosition;
+        if (newestPosition - newerMark >= ring.savedBytes() / ENTRY_SHARE) {
             olderMark = newerMark;
-            newerMark = newest;
+            newerMark = newestPosition;
         }
         RecordFormat.putEntry(header.clear(), size, index, checksum, revision, millis);
         ring.append(headerMemory, 0, RecordFormat.ENTRY_BYTES);
     }
 
     /**
-     * Adds an entry of an earlier process. Only before the first entry is applied.
+     * Adds an entry that was saved before a restart. Call this only before the first entry is
+     * applied.
      *
      * @param content all its rows; null if they are lost
      */
@@ -250,53 +276,58 @@ public final class Journal implements ChangeListener {
     }
 
     synchronized void clear() {
-        oldest = ring.end();
-        olderMark = oldest;
-        newerMark = oldest;
-        newest = -1;
+        oldestPosition = ring.end();
+        olderMark = oldestPosition;
+        newerMark = oldestPosition;
+        newestPosition = -1;
         trimmed = null;
-        ring.release(oldest);
+        ring.release(oldestPosition);
     }
 
     synchronized long heldBytes() {
-        return ring.end() - oldest;
+        return ring.end() - oldestPosition;
     }
 
     /**
      * Drops the oldest entries until at most so many bytes are left, and returns the freed bytes.
      *
-     * @param beforeMillis only earlier entries go
+     * @param beforeMillis only entries from before this time are dropped
      */
     synchronized long trim(long keptBytes, long beforeMillis) {
-        long from = oldest;
-        while (ring.end() - oldest > keptBytes) {
-            Place next = placeAfter(oldest);
+        long from = oldestPosition;
+        while (ring.end() - oldestPosition > keptBytes) {
+            Place next = placeAfter(oldestPosition);
             if (next.moment().millis() >= beforeMillis) {
                 break;
             }
             trimmed = next;
-            oldest = next.position();
+            oldestPosition = next.position();
         }
-        ring.release(oldest);
-        return oldest - from;
+        ring.release(oldestPosition);
+        return oldestPosition - from;
     }
 
     /**
-     * The positions of the latest entries: at least a quarter of the ring, once it has that many.
+     * The range of positions of the latest entries, which {@link JournalFile} saves. It has at
+     * least a quarter of {@link Journal#savedBytes}, once the journal has that much.
      *
      * @param index the journal has all entries up to this one
      */
     record Tail(long from, long to, long index) {}
 
     synchronized Tail tail() {
-        return new Tail(Math.max(olderMark, oldest), ring.end(), followed.consistentIndex());
+        return new Tail(
+                Math.max(olderMark, oldestPosition), ring.end(), followedBackend.consistentIndex());
     }
 
-    /** Copies bytes that the journal has had. Returns false if they are overwritten. */
+    /**
+     * Copies bytes from a position of the ring. Returns false if they have been overwritten, so
+     * that the copy is invalid.
+     */
     boolean copy(long position, byte[] target, int length) {
         ring.read(position, MemorySegment.ofArray(target), length);
         synchronized (this) {
-            return position >= oldest;
+            return position >= oldestPosition;
         }
     }
 
@@ -313,32 +344,36 @@ public final class Journal implements ChangeListener {
     }
 
     /** Reads the start of an entry into {@link #header}. Returns the position of the next one. */
-    private long loadHeader(long position) {
+    private long loadHeaderAndSkip(long position) {
         ring.read(position, headerMemory, RecordFormat.ENTRY_BYTES);
         return position + Math.max(header.getInt(0), RecordFormat.ENTRY_BYTES);
     }
 
     private Place placeAfter(long position) {
-        long next = loadHeader(position);
+        long next = loadHeaderAndSkip(position);
         return new Place(RecordFormat.moment(header, 0), next);
     }
 
     private @Nullable Place afterNewest() {
-        return newest < oldest ? trimmed : placeAfter(newest);
+        return newestPosition < oldestPosition ? trimmed : placeAfter(newestPosition);
     }
 
-    /** The place that corresponds to the database now; null if no entry was applied to it yet. */
+    /**
+     * Returns the place after the newest entry, which matches the current database; null if no
+     * entry has been applied to that database yet.
+     */
     synchronized @Nullable Place end() {
         Place end = isReplaced() ? null : afterNewest();
         return end == null || end.moment().index() == 0 ? null : end;
     }
 
     /**
-     * Like {@link #end}, but first waits for an entry that is being applied. Whoever has proposed
-     * an entry hears of its result before the journal has it.
+     * Like {@link #end}, but first waits for an entry that is being applied. The proposer of an
+     * entry gets its result before the journal has the entry, and would otherwise miss it.
      */
     @Nullable Place awaitEnd() {
         Backend current = backend.get();
+        // This only serves to take the backend's apply lock.
         current.beginMaintenance();
         try {
             return end();
@@ -358,12 +393,12 @@ public final class Journal implements ChangeListener {
             return null;
         }
         if (trimmed != null
-                && trimmed.position() == oldest
+                && trimmed.position() == oldestPosition
                 && trimmed.moment().isSameEntry(wanted)) {
-            return new Place(wanted, oldest);
+            return new Place(wanted, oldestPosition);
         }
-        for (long at = oldest; at < ring.end(); ) {
-            at = loadHeader(at);
+        for (long at = oldestPosition; at < ring.end(); ) {
+            at = loadHeaderAndSkip(at);
             Moment moment = RecordFormat.moment(header, 0);
             if (moment.index() >= wanted.index()) {
                 return moment.isSameEntry(wanted) ? new Place(wanted, at) : null;
@@ -374,7 +409,7 @@ public final class Journal implements ChangeListener {
 
     /** Whether the journal has all changes since a place. */
     synchronized boolean hasAllAfter(Place place) {
-        return place.position() >= oldest && place.position() > lastHole;
+        return place.position() >= oldestPosition && place.position() > lastHolePosition;
     }
 
     synchronized long bytesAfter(Place place) {
@@ -387,19 +422,20 @@ public final class Journal implements ChangeListener {
     }
 
     /**
-     * Reads the entries after a place. There must be some.
+     * Reads the entries after a place. There must be at least one.
      *
-     * @param bytes how many bytes of them to read at most. They must end with an entry
-     * @param buffer receives as many as fit. If the first one does not, it gets its own buffer
+     * @param bytes how many bytes to read at most. That many bytes must end at the end of an entry
+     * @param buffer receives as many entries as fit. If even the first one does not fit, a new
+     *     array is used instead
      * @return null if the next change is not in the journal
      */
     @Nullable Batch read(Place from, long bytes, byte[] buffer) {
         int firstBytes;
         synchronized (this) {
-            if (from.position() < oldest) {
+            if (from.position() < oldestPosition) {
                 return null;
             }
-            loadHeader(from.position());
+            loadHeaderAndSkip(from.position());
             firstBytes = header.getInt(0);
         }
         if (firstBytes == HOLE) {

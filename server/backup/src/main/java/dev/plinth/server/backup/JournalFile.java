@@ -20,22 +20,27 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries the journal over a restart. The log replays the entries after the database's checkpoint,
- * so before each checkpoint, this saves an outline of the latest ones. It leaves out the rows of
- * bucket {@code key}, which are most of the bytes: a start finds them in the database's history.
+ * Saves the backup's {@link Journal} in a file, and loads it after a restart. A restart only
+ * replays the entries after the database's checkpoint, so before each checkpoint, this saves an
+ * <em>outline</em> of each of the latest entries. An outline leaves out the rows of bucket {@code
+ * key}, which are most of the bytes, because a start finds them in the database's history. The file
+ * is a series of blocks:
  *
  * <pre>
  *   block   size of the rest (4)  CRC-32C of the rest (4)  index (8)  outlines
  *   outline size of the rows left out, or -1 for a hole (4)  the entry without those rows
  * </pre>
  *
- * <p>The index says up to where the file is complete; it is 0 if more blocks must follow. Nothing
- * depends on the file but the backup, which begins a new history without it. So no error in here
- * ends the member.
+ * <p>A <em>hole</em> is an entry whose changes the journal lacks. The index says up to where the
+ * file is complete; it is 0 if more blocks must follow. Nothing depends on the file but the backup,
+ * which begins a new history without it. So no error in here ends the member.
  */
 public final class JournalFile implements AutoCloseable {
     private static final String NAME = "backup-journal";
+
+    /** The size of a block's first two fields: its size and its checksum. */
     private static final int FRAME_BYTES = 2 * Integer.BYTES;
+
     private static final int BLOCK_BYTES = 64 << 10;
     private static final ByteBuffer NO_BUFFER = ByteBuffer.allocate(0);
 
@@ -45,7 +50,8 @@ public final class JournalFile implements AutoCloseable {
     private final Path path;
     private final Log log;
 
-    // Guarded by this. The buffers only exist during a save, since each keyspace has such a file.
+    // Guarded by this. The block is being written, and the window has a copy of the journal's bytes
+    // from windowStart on. Both only exist during a save, since each keyspace has such a file.
     private ByteBuffer block = NO_BUFFER;
     private ByteBuffer window = NO_BUFFER;
     private long windowStart;
@@ -53,12 +59,16 @@ public final class JournalFile implements AutoCloseable {
     private boolean hasWarned;
     private boolean isClosed;
 
-    /** What the file has; null if the next save must write it anew. */
+    /**
+     * The part of the journal that the file has; null if the next save must write the file anew.
+     */
     private Journal.@Nullable Tail saved;
 
     /**
      * Fills an empty journal with the entries before the start, and saves it from now on. Call this
      * before the first entry is applied.
+     *
+     * @param revision the store's current revision, at which the file must end
      */
     public JournalFile(
             Journal journal, Backend backend, long revision, Disk disk, Path folder, Log log) {
@@ -88,18 +98,18 @@ public final class JournalFile implements AutoCloseable {
     private boolean load(Backend backend, long revision) throws IOException {
         long index = backend.consistentIndex();
         long completeIndex = 0;
-        try (DiskFile file = disk.open(path, 0, OpenFlag.READ);
+        try (DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ);
                 RevisionRows rows = new RevisionRows(backend)) {
             long at = 0;
             for (ByteBuffer in = readBlock(file, at); in != null; in = readBlock(file, at)) {
                 at += FRAME_BYTES + in.remaining();
                 completeIndex = Math.max(completeIndex, in.getLong());
                 while (in.hasRemaining()) {
-                    int leftOut = in.getInt();
+                    int leftOutBytes = in.getInt();
                     int start = in.position();
                     int size = in.getInt(start);
                     Moment moment = RecordFormat.moment(in, start);
-                    ByteBuffer others =
+                    ByteBuffer otherRows =
                             in.slice(
                                     start + RecordFormat.ENTRY_BYTES,
                                     size - RecordFormat.ENTRY_BYTES);
@@ -107,9 +117,9 @@ public final class JournalFile implements AutoCloseable {
                     if (moment.index() <= index) {
                         journal.restore(
                                 moment,
-                                leftOut == Journal.HOLE
+                                leftOutBytes == Journal.HOLE
                                         ? null
-                                        : rows.read(moment.revision(), leftOut, others));
+                                        : rows.read(moment.revision(), leftOutBytes, otherRows));
                     }
                 }
             }
@@ -118,7 +128,10 @@ public final class JournalFile implements AutoCloseable {
         return completeIndex >= index && end != null && end.moment().revision() == revision;
     }
 
-    /** Null at the end of the file, and for a block that a crash has torn. */
+    /**
+     * Returns the content of a block after its checksum. Returns null at the end of the file, and
+     * for a block that a crash has torn.
+     */
     private static @Nullable ByteBuffer readBlock(DiskFile file, long at) throws IOException {
         long left = file.size() - at - FRAME_BYTES;
         if (left < Long.BYTES) {
@@ -155,6 +168,8 @@ public final class JournalFile implements AutoCloseable {
         }
         saved = null;
         try {
+            // Append if the new entries follow the saved ones, and the file stays within its limit.
+            // Otherwise replace the file.
             if (before != null
                     && before.to() >= tail.from()
                     && tail.to() - before.from() <= journal.savedBytes()) {
@@ -193,7 +208,7 @@ public final class JournalFile implements AutoCloseable {
             for (long at = from; at < tail.to(); ) {
                 at = addOutline(at, tail.to());
                 if (block.position() >= BLOCK_BYTES) {
-                    writeBlock(file, 0);
+                    writeBlock(file, /* index= */ 0);
                 }
             }
             writeBlock(file, tail.index());
@@ -204,15 +219,21 @@ public final class JournalFile implements AutoCloseable {
         }
     }
 
-    /** Returns the position of the next entry. */
+    /**
+     * Adds the outline of the journal's entry at {@code position} to the block. Returns the
+     * position of the next entry.
+     */
     private long addOutline(long position, long to) throws IOException {
         int start = moveWindowTo(position, RecordFormat.ENTRY_BYTES, to);
         int size = window.getInt(start);
         Moment moment = RecordFormat.moment(window, start);
         long end = position + Math.max(size, RecordFormat.ENTRY_BYTES);
         long at = position + RecordFormat.ENTRY_BYTES;
-        for (int row = -1; row != 0 && at < end; at += row) {
-            row = RecordFormat.revisionBytes(window, moveWindowTo(at, RecordFormat.ROW_BYTES, to));
+        // Skip the rows of bucket "key", which come first. For any other row, the size is 0.
+        for (int rowBytes = -1; rowBytes != 0 && at < end; at += rowBytes) {
+            rowBytes =
+                    RecordFormat.revisionBytes(
+                            window, moveWindowTo(at, RecordFormat.ROW_BYTES, to));
         }
         int kept = RecordFormat.ENTRY_BYTES + (int) (end - at);
         if (block.remaining() < Integer.BYTES + kept) {
@@ -229,7 +250,10 @@ public final class JournalFile implements AutoCloseable {
         return end;
     }
 
-    /** Moves the window so that it shows some bytes of the journal. Returns where they start. */
+    /**
+     * Makes sure that the window has {@code length} bytes of the journal from {@code position} on,
+     * and returns their offset in the window. It copies nothing beyond {@code to}.
+     */
     private int moveWindowTo(long position, int length, long to) throws IOException {
         if (position < windowStart || position + length > windowStart + window.limit()) {
             windowStart = position;

@@ -16,10 +16,11 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 
 /**
- * The memory of the journals of all keyspaces. A journal takes pages as it grows. When they hold
- * more than the budget together, old entries go first, and then those of the largest journals. Half
- * of the budget is divided equally, so a flood never takes another keyspace's latest changes. Any
- * thread.
+ * The memory of the journals, in which the keyspaces keep their latest changes for the backup. A
+ * journal takes pages as it grows. When the journals together hold more than the budget, old
+ * entries are dropped first, and then the entries of the largest journals. Each journal is assured
+ * of an equal share of half the budget, so a flood of writes in one keyspace never displaces the
+ * latest changes of another. Any thread.
  */
 final class JournalPool implements AutoCloseable {
     static final int PAGE_BYTES = 4 << 10;
@@ -32,7 +33,10 @@ final class JournalPool implements AutoCloseable {
      */
     private static final long OLD_MILLIS = 30_000;
 
-    /** A start reads this much of each keyspace's history at most. */
+    /**
+     * The most of a keyspace's journal that is kept over a restart. A start has to read that much
+     * from the keyspace's database.
+     */
     private static final long SAVED_BYTES_MAX = 2 << 20;
 
     private record Holder(Journal journal, long bytes) {}
@@ -88,6 +92,7 @@ final class JournalPool implements AutoCloseable {
     }
 
     private void makeRoom() {
+        // Aim a little below the budget, so that the next entry does not need this again.
         long wantedBytes = budgetBytes - budgetBytes / 16;
         long excess = journals.stream().mapToLong(Journal::heldBytes).sum() - wantedBytes;
         long oldMillis = clock.wallMillis() - OLD_MILLIS;
@@ -101,13 +106,14 @@ final class JournalPool implements AutoCloseable {
         if (excess <= 0) {
             return;
         }
-        // Each gets an equal part of what the smaller ones leave.
+        // Old entries were not enough. Each journal now keeps at most an equal part of what the
+        // smaller ones leave.
         List<Holder> holders = smallestFirst();
         long leftBytes = wantedBytes;
         for (int i = 0; i < holders.size(); i++) {
             Holder holder = holders.get(i);
             long partBytes = leftBytes / (holders.size() - i);
-            var _ = holder.journal().trim(partBytes, Long.MAX_VALUE);
+            var _ = holder.journal().trim(partBytes, /* beforeMillis= */ Long.MAX_VALUE);
             leftBytes -= Math.min(partBytes, holder.bytes());
         }
     }
@@ -135,7 +141,7 @@ final class JournalPool implements AutoCloseable {
         free.push(page);
     }
 
-    /** Remove all journals first. */
+    /** Frees the memory. Remove all journals first. */
     @Override
     public synchronized void close() {
         arena.close();
@@ -146,7 +152,10 @@ final class JournalPool implements AutoCloseable {
      * back goes to another keyspace.
      */
     private final class PagedRing implements RingBuffer {
-        /** The page with a number is at that number modulo the length. */
+        /**
+         * The pages from {@link #firstPage} to below {@link #nextPage}. A page's number is its
+         * position divided by the page size, and its index here is that number modulo the length.
+         */
         private MemorySegment[] pages = new MemorySegment[2];
 
         private long firstPage;

@@ -56,9 +56,9 @@ final class KeyspaceBackup {
         uploads.wake();
     }
 
-    /** Checks the target without waiting for the end of the quiescence. */
+    /** Asks for a check of the target now. An idle keyspace would otherwise wait for hours. */
     void checkSoon() {
-        progress.isDoubted.set(true);
+        progress.isRecheckWanted.set(true);
         maintenance.wake();
     }
 
@@ -74,14 +74,14 @@ final class KeyspaceBackup {
         if (session == null) {
             return;
         }
-        // The lag must also grow while all threads hang.
+        // Start the clock for the lag here, so that it also grows while all upload threads hang.
         if (progress.waitingSinceNanos == BackupProgress.NEVER) {
             progress.waitingSinceNanos = context.clock().monotonicNanos();
         }
         if (context.journal().isFilling(session.uploaded, context.schedule().objectBytes())) {
             uploads.wake();
         } else {
-            uploads.wakeInTime();
+            uploads.wakeUnlessScheduled();
         }
     }
 
@@ -97,6 +97,7 @@ final class KeyspaceBackup {
         }
     }
 
+    /** Does one step of the uploads, and returns the nanoseconds until the next one. */
     private long uploadStep() {
         if (isStopping) {
             backup.stop();
@@ -115,6 +116,7 @@ final class KeyspaceBackup {
         return hasWorked ? 0 : pauseNanos;
     }
 
+    /** Does one step of the maintenance, and returns the nanoseconds until the next one. */
     private long maintenanceStep() {
         boolean hasWorked = backup.keepUp();
         WriterSession session = progress.session;
@@ -143,7 +145,7 @@ final class KeyspaceBackup {
                 flushed.thenCompose(_ -> uploads.close()));
     }
 
-    /** Gives up the last changes, after {@link #stop}. */
+    /** Stops waiting for the upload of the last changes. Call this after {@link #stop}. */
     void abandon() {
         flushed.complete(null);
     }

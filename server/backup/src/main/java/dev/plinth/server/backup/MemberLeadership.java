@@ -43,7 +43,10 @@ public record MemberLeadership(LocalMember member, KeyValueStore store, AlarmSto
         return alarms.suspects(member.memberId());
     }
 
-    /** The entry lists the alarms, which needs no permission and works during an alarm. */
+    /**
+     * Proposes a request for the list of alarms, because that changes nothing, needs no permission,
+     * and works during an alarm.
+     */
     @Override
     public CompletableFuture<Void> catchUp() {
         long id = member.nextRequestId();

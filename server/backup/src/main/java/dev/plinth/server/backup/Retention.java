@@ -14,7 +14,9 @@ import org.jspecify.annotations.Nullable;
  * small steps, so that checks go on meanwhile. One thread uses it, for one {@link WriterSession}.
  */
 final class Retention {
+    /** The time between two runs, in heartbeat intervals, which last a minute each. */
     private static final int PERIOD_BEATS = 60;
+
     private static final int DELETIONS_PER_STEP = 100;
 
     private final WriterSession session;
@@ -40,7 +42,11 @@ final class Retention {
         isDue = true;
     }
 
-    /** Does one step, if one is due. Returns whether it has finished a run or deleted something. */
+    /**
+     * Does one step, if one is due. Returns whether it did.
+     *
+     * @param running the full copy in progress, whose objects must stay; null if there is none
+     */
     boolean doWork(@Nullable CopyDraft running) throws IOException {
         WriterSession.Proof proof = session.proof;
         if (plan.isEmpty()) {
@@ -58,7 +64,8 @@ final class Retention {
             deleteSome();
             return true;
         } catch (IOException | RuntimeException e) {
-            // What follows in the plan may be needed by what was not deleted.
+            // Drop the rest of the plan, because an object that was not deleted may need the ones
+            // after it.
             plan.clear();
             isDue = true;
             throw e;
@@ -76,7 +83,8 @@ final class Retention {
             }
         }
         if (!names.isEmpty()) {
-            // A plan is worthless if the volume has come or gone while it was made.
+            // Check that this is still the same target. A plan is wrong if the target's volume was
+            // mounted or unmounted while it was made.
             session.requireLabel(archive);
         }
         for (String name : names) {

@@ -4,7 +4,10 @@ import dev.plinth.server.backup.archive.Failures;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
-/** Repeats a failed step after growing pauses, and logs that without flooding. One thread. */
+/**
+ * Repeats a failed step of the backup after growing pauses, and logs that without flooding. One
+ * thread.
+ */
 final class RetryBackoff {
     private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long LOG_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -23,7 +26,7 @@ final class RetryBackoff {
     private final long pauseNanosMax;
     private final BackupContext context;
 
-    /** 0 unless the last attempt failed. */
+    /** The current pause; 0 unless the work is failing. */
     private long pauseNanos;
 
     private long failedNanos;
@@ -38,20 +41,24 @@ final class RetryBackoff {
         this.context = context;
     }
 
-    /** Runs the step unless this is a pause. Returns whether it did something. */
+    /**
+     * Runs the step, unless the pause after a failure is still under way. Returns whether it did
+     * something.
+     */
     boolean attempt(Step step) {
         if (pauseNanos > 0 && !context.hasPassed(pauseNanos, failedNanos)) {
             return false;
         }
         try {
-            boolean isDone = step.run();
-            if (isDone && pauseNanos > 0) {
+            boolean hasWorked = step.run();
+            if (hasWorked && pauseNanos > 0) {
                 context.log().info("the backup works again", "work", work);
                 forget();
             }
-            return isDone;
+            return hasWorked;
         } catch (IOException | RuntimeException | LinkageError e) {
-            // Nothing may end the backup: no bug in a library, and no jar that an upgrade removed.
+            // Nothing may end the backup, not even a bug in a library or a jar that an upgrade has
+            // removed.
             failed(Failures.text(e));
             return false;
         }
@@ -76,7 +83,10 @@ final class RetryBackoff {
         return pauseNanos == 0 ? BackupProgress.NEVER : context.nanosLeft(pauseNanos, failedNanos);
     }
 
-    /** Ends a pause, because the work that failed is no longer this member's. */
+    /**
+     * Ends the pause and clears the reported problem, because the work has succeeded or is no
+     * longer this member's.
+     */
     void forget() {
         pauseNanos = 0;
         context.progress().problems.remove(work);

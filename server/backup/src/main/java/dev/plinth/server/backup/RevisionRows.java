@@ -34,7 +34,7 @@ final class RevisionRows implements AutoCloseable {
      * until the next call.
      *
      * @param bytes the size that the revision's rows had; 0 to read none
-     * @return null if a compaction has deleted some
+     * @return null if a compaction has deleted some of the revision's rows
      */
     @Nullable Chunk read(long revision, int bytes, ByteBuffer others) {
         if (rows.capacity() < bytes + others.remaining()) {
@@ -45,6 +45,7 @@ final class RevisionRows implements AutoCloseable {
             UsedPages used = new UsedPages();
             Bucket keys = Objects.requireNonNull(read.bucket(SchemaBucket.KEY.nameBytes()));
             add(scan.cursor(keys, used), revision, bytes);
+            // Verify the checksums of the pages now that their bytes are copied.
             used.recheck();
         }
         return rows.position() == bytes
@@ -53,7 +54,8 @@ final class RevisionRows implements AutoCloseable {
     }
 
     private void add(Cursor cursor, long revision, int bytes) {
-        boolean more = cursor.seek(RevisionKey.encode(revision, 0, false));
+        boolean more =
+                cursor.seek(RevisionKey.encode(revision, /* sub= */ 0, /* tombstone= */ false));
         for (; more && rows.position() < bytes; more = cursor.next()) {
             byte[] key = cursor.keyBytes();
             cursor.value(value);

@@ -9,7 +9,10 @@ import java.lang.foreign.MemorySegment;
 interface RingBuffer {
     long capacity();
 
-    /** How many of the latest bytes it will probably keep, whatever other rings need. */
+    /**
+     * How many of the latest bytes the ring will probably keep. For the ring of a keyspace, which
+     * shares its memory with others, that can be less than its capacity.
+     */
     default long likelyBytes() {
         return capacity();
     }
@@ -24,7 +27,10 @@ interface RingBuffer {
 
     void append(MemorySegment source, long at, long length);
 
-    /** Copies bytes to the start of {@code target}. Those that it no longer has are arbitrary. */
+    /**
+     * Copies bytes to the start of {@code target}. Bytes that the ring no longer has are arbitrary
+     * in the copy.
+     */
     void read(long position, MemorySegment target, long length);
 
     /** Tells the ring that nobody needs the bytes before this position any more. */

@@ -20,10 +20,12 @@ import org.jspecify.annotations.Nullable;
  * Decides to which segment, that is which folder of the target, a new leader uploads. One thread
  * uses it.
  *
- * <p>It continues a history if its journal has the history's last entry and all changes since. It
- * adds to the last segment only if no other cluster can do the same: that segment must end after
- * this process has announced itself, and after its own first writer's entry. Otherwise it begins a
- * segment that points to the last one. A restarted cluster cannot tell whether a copy of it runs
+ * <p>A <em>history</em> is a chain of segments without a gap, and each segment has a <em>label</em>
+ * that names the one before. The leader continues a history if its journal has the history's last
+ * entry and all changes since. It adds to the last segment only if no other cluster can do the
+ * same. For that, the segment must not end before the entry with which this process announced
+ * itself, nor before the entry that its label names as {@code own}. Otherwise the leader begins a
+ * segment that points to the last one. A restarted cluster cannot tell whether a clone of it runs
  * elsewhere. With these rules, it does not need to know.
  */
 final class SegmentChooser {
@@ -33,7 +35,13 @@ final class SegmentChooser {
     /** How many segments without a label it looks at. Release 0.3 wrote no labels. */
     private static final int UNLABELLED = 4;
 
-    /** The target as it was before this member caught up with the log. */
+    /**
+     * What the target had before this member caught up with the log.
+     *
+     * @param newest the latest segments that may be this cluster's, newest first
+     * @param number the number for a new label
+     * @param term the raft term when the target was listed
+     */
     private record Look(
             List<Segment> newest, long number, long term, CompletableFuture<Void> caughtUp) {}
 
@@ -49,9 +57,13 @@ final class SegmentChooser {
         this.context = context;
     }
 
-    /** Fails if this member must not write to the target. Any thread. */
+    /**
+     * Fails if the target has or has had an encrypted segment, but this member has no key. Any
+     * thread.
+     */
     void requireKey(List<String> segments) throws IOException {
-        // An empty directory may be the mount point of the volume with the encrypted backup.
+        // Remember this, because a directory that is empty later may be the mount point of the
+        // volume with the encrypted backup.
         if (segments.stream().anyMatch(Ids::isEncrypted)) {
             hasSeenEncryption = true;
         }
@@ -68,7 +80,7 @@ final class SegmentChooser {
         lostNanos = context.clock().monotonicNanos();
     }
 
-    /** Gives up, because this member no longer leads. */
+    /** Drops the decision in progress, because this member no longer leads. */
     void cancel() {
         look = null;
     }
@@ -76,22 +88,23 @@ final class SegmentChooser {
     /**
      * Does one step. Returns null until it has decided.
      *
-     * @param ownFromIndex the first index that is certainly not before this process's announcement
+     * @param ownFromIndex the first log index that is certainly not before the entry with which
+     *     this process announced itself
      */
     @Nullable WriterSession step(long ownFromIndex) throws IOException {
         if (look == null) {
             look = lookAtTarget();
         }
-        Look taken = look;
-        if (!taken.caughtUp().isDone()) {
+        Look listed = look;
+        if (!listed.caughtUp().isDone()) {
             return null;
         }
         look = null;
-        BackupLeadership.require(taken.caughtUp());
+        BackupLeadership.require(listed.caughtUp());
         Journal.Place now = context.journal().awaitEnd();
-        return now == null || !context.member().leads() || context.member().term() != taken.term()
+        return now == null || !context.member().leads() || context.member().term() != listed.term()
                 ? null
-                : decide(taken, now, ownFromIndex);
+                : decide(listed, now, ownFromIndex);
     }
 
     private Look lookAtTarget() throws IOException {
@@ -100,10 +113,11 @@ final class SegmentChooser {
         requireKey(names);
         Backup.Shared shared = context.shared();
         if (shared != null && archive.keyId().isEmpty()) {
-            // A new keyspace has no segment that could show the mistake.
+            // A new keyspace has no segment that could show that the key is missing, so check the
+            // main store's.
             requireKey(shared.main().segments());
         }
-        awaitVolume(names);
+        failIfVolumeSeemsUnmounted(names);
         List<Segment> newest = new ArrayList<>();
         int labelled = 0;
         int unlabelled = 0;
@@ -123,9 +137,9 @@ final class SegmentChooser {
 
     /**
      * Fails for a while after the target has lost its segments, in case its volume is only
-     * unmounted. A copy to a bare mount point would fill the wrong disk.
+     * unmounted. A full copy into an empty mount point would fill the wrong disk.
      */
-    private void awaitVolume(List<String> names) throws IOException {
+    private void failIfVolumeSeemsUnmounted(List<String> names) throws IOException {
         WriterSession ended = lost;
         if (ended != null
                 && !context.hasPassed(context.pace().heartbeatNanos(), lostNanos)
@@ -135,39 +149,46 @@ final class SegmentChooser {
         }
     }
 
-    private WriterSession decide(Look taken, Journal.Place now, long ownFromIndex)
+    private WriterSession decide(Look listed, Journal.Place now, long ownFromIndex)
             throws IOException {
         Map<String, Long> seen = new HashMap<>();
-        for (Segment segment : taken.newest()) {
+        for (Segment segment : listed.newest()) {
             seen.put(segment.name(), segment.endIndex());
         }
-        warnOfOtherKey(taken.newest());
+        warnOfOtherKey(listed.newest());
         // The sort is stable, so among those with the same end, the newest comes first.
-        List<Segment> furthest = new ArrayList<>(taken.newest());
+        List<Segment> furthest = new ArrayList<>(listed.newest());
         furthest.sort(Comparator.comparing((Segment each) -> seen.get(each.name())).reversed());
         for (Segment segment : furthest) {
             Journal.Place end = endInJournal(segment);
             if (end != null) {
                 boolean mayAdd =
                         end.moment().index() >= ownFromIndex
-                                && mayAppendTo(segment, end, taken.newest());
+                                && mayAppendTo(segment, end, listed.newest());
                 SegmentLabel label = segment.label();
                 String history = label == null ? segment.name() : label.history();
                 logChoice("continuing the backup", history, end.moment());
                 if (mayAdd && label != null) {
-                    return new WriterSession(segment.name(), label, end, taken.term());
+                    return new WriterSession(segment.name(), label, end, listed.term());
                 }
+                // Either add a label to a segment of release 0.3, or begin a segment that continues
+                // this one.
                 String name = mayAdd ? segment.name() : newName();
                 seen.remove(name);
-                return begin(
-                        taken,
+                return writeLabelAndBegin(
+                        listed,
                         name,
-                        label(history, taken, mayAdd ? null : segment.name(), end, now, seen),
+                        label(history, listed, mayAdd ? null : segment.name(), end, now, seen),
                         end);
             }
         }
         String name = newName();
-        WriterSession session = begin(taken, name, label(name, taken, null, now, now, seen), now);
+        WriterSession session =
+                writeLabelAndBegin(
+                        listed,
+                        name,
+                        label(name, listed, /* parent= */ null, /* start= */ now, now, seen),
+                        now);
         logChoice("beginning a new history of the backup", name, now.moment());
         context.metrics().histories.increment();
         return session;
@@ -178,6 +199,8 @@ final class SegmentChooser {
      * there.
      */
     private Journal.@Nullable Place endInJournal(Segment segment) throws IOException {
+        // A history is either encrypted or not, so the member needs a key exactly if the segment
+        // has one.
         if (Ids.isEncrypted(segment.name()) == archive.keyId().isEmpty()) {
             return null;
         }
@@ -220,7 +243,7 @@ final class SegmentChooser {
 
     private SegmentLabel label(
             String history,
-            Look taken,
+            Look listed,
             @Nullable String parent,
             Journal.Place start,
             Journal.Place now,
@@ -228,7 +251,7 @@ final class SegmentChooser {
         return new SegmentLabel(
                 history,
                 context.member().cluster(),
-                taken.number(),
+                listed.number(),
                 archive.keyId(),
                 parent,
                 start.moment(),
@@ -236,10 +259,11 @@ final class SegmentChooser {
                 seen);
     }
 
-    private WriterSession begin(Look taken, String segment, SegmentLabel label, Journal.Place start)
+    private WriterSession writeLabelAndBegin(
+            Look listed, String segment, SegmentLabel label, Journal.Place start)
             throws IOException {
         context.metrics().writtenBytes.add(archive.write(segment, label));
-        return new WriterSession(segment, label, start, taken.term());
+        return new WriterSession(segment, label, start, listed.term());
     }
 
     private void logChoice(String what, String history, Moment at) {

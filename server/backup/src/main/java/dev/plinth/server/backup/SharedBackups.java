@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * What the backups of a member's keyspaces share: the target's connections, threads and memory. It
- * exists from the first keyspace on. Any thread.
+ * is created with the first keyspace. Any thread.
  */
 public final class SharedBackups implements AutoCloseable {
 
@@ -53,6 +53,8 @@ public final class SharedBackups implements AutoCloseable {
     }
 
     private static final int COPIES_AT_ONCE = 8;
+
+    /** How many keyspaces the metric for backups in trouble names at most. */
     private static final int NAMED_MAX = 100;
 
     private static final long STOP_NANOS = TimeUnit.SECONDS.toNanos(4);
@@ -65,9 +67,12 @@ public final class SharedBackups implements AutoCloseable {
     private final JournalPool journals;
     private final Threads threads;
     private final RandomGenerator random;
-    private final BackupStepRunner watching;
+    private final BackupStepRunner monitorRunner;
 
-    /** With the names of their keyspaces. They keep their order, so that a simulation repeats. */
+    /**
+     * The running backups, with the names of their keyspaces. The map keeps its order, so that a
+     * simulation is repeatable.
+     */
     private final Map<KeyspaceBackup, String> running =
             Collections.synchronizedMap(new LinkedHashMap<>());
 
@@ -78,7 +83,7 @@ public final class SharedBackups implements AutoCloseable {
     private volatile long patientFromNanos;
 
     /**
-     * @param metrics those of the main store
+     * @param metrics the main store's metrics
      */
     SharedBackups(
             BackupConfig settings,
@@ -91,7 +96,7 @@ public final class SharedBackups implements AutoCloseable {
     }
 
     /**
-     * @param threads are closed with this
+     * @param threads are closed when this object is closed
      * @param random must be safe for these threads
      */
     public SharedBackups(
@@ -112,20 +117,20 @@ public final class SharedBackups implements AutoCloseable {
         this.patientFromNanos = clock.monotonicNanos();
         this.threads = threads;
         this.random = random;
-        TargetMonitor watch = new TargetMonitor(target.within(Archive.KEYSPACES), pace, clock);
-        this.watching =
+        TargetMonitor monitor = new TargetMonitor(target.within(Archive.KEYSPACES), pace, clock);
+        this.monitorRunner =
                 new BackupStepRunner(
                         threads.maintenance(),
                         threads::after,
                         () -> {
-                            watch.turn(running());
+                            monitor.turn(running());
                             return pace.checkNanos();
                         });
-        watching.wake();
+        monitorRunner.wake();
         metrics.counter(
                 "plinth_keyspace_backup_losses_total",
                 "Times that this member found stored objects of a keyspace missing or unreadable.",
-                watch::losses);
+                monitor::losses);
         metrics.gauge(
                 "plinth_keyspace_backup_in_charge",
                 "Keyspaces whose backup this member makes.",
@@ -169,7 +174,7 @@ public final class SharedBackups implements AutoCloseable {
         return running().keySet().stream().map(each -> each.backup().context().progress());
     }
 
-    /** The backup of one replica. */
+    /** Returns the extension that backs up this member's replica of a keyspace. */
     public MemberExtension forKeyspace(String name) {
         return new Extension(name);
     }
@@ -177,7 +182,7 @@ public final class SharedBackups implements AutoCloseable {
     private final class Extension implements MemberExtension {
         private final String name;
         private final Target folder;
-        private volatile @Nullable KeyspaceBackup own;
+        private volatile @Nullable KeyspaceBackup keyspaceBackup;
 
         Extension(String name) {
             this.name = name;
@@ -193,36 +198,37 @@ public final class SharedBackups implements AutoCloseable {
                             journal,
                             () -> archives.apply(folder),
                             schedule,
-                            BackupExtension.record(replica, journal, random),
+                            BackupExtension.startRecording(replica, journal, random),
                             shared);
-            KeyspaceBackup made =
+            KeyspaceBackup runner =
                     new KeyspaceBackup(
                             backup, threads.uploads(), threads.maintenance(), threads::after);
+            // The journals share one budget, which loading this one may have exceeded.
             journals.balance();
             journal.onEntry(() -> {
                 journals.balance();
-                made.applied();
+                runner.applied();
             });
-            replica.consensus().onStatus(made::leaderChanged);
-            own = made;
+            replica.consensus().onStatus(runner::leaderChanged);
+            keyspaceBackup = runner;
         }
 
         @Override
         public void attach(RunningMember replica) {
-            new BackupService(replica.services(), Objects.requireNonNull(own).backup())
+            new BackupService(replica.services(), Objects.requireNonNull(keyspaceBackup).backup())
                     .attach(replica);
         }
 
         @Override
         public void start(RunningMember replica) {
-            KeyspaceBackup made = Objects.requireNonNull(own);
-            running.put(made, name);
-            replica.opened().parts().onClose("backup", () -> stop(made));
+            KeyspaceBackup runner = Objects.requireNonNull(keyspaceBackup);
+            running.put(runner, name);
+            replica.opened().parts().onClose("backup", () -> stop(runner));
         }
 
         @Override
         public void announced() {
-            Objects.requireNonNull(own).announced();
+            Objects.requireNonNull(keyspaceBackup).announced();
         }
     }
 
@@ -244,10 +250,13 @@ public final class SharedBackups implements AutoCloseable {
         }
     }
 
-    /** Close the replicas first. A thread that hangs in a call to the target is left behind. */
+    /**
+     * Stops the threads and frees the journals. Close the replicas first. A thread that hangs in a
+     * call to the target is left behind.
+     */
     @Override
     public void close() {
-        var _ = watching.close();
+        var _ = monitorRunner.close();
         threads.close();
         journals.close();
     }

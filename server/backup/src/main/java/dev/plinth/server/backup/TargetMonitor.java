@@ -13,8 +13,9 @@ import java.util.stream.Stream;
 
 /**
  * Looks for lost objects in the target, on behalf of all keyspaces that this member leads. An idle
- * keyspace checks its own backup only every few hours. A turn costs one listing and at most one
- * check, until it finds something missing. One thread at a time, except for {@link #losses}.
+ * keyspace checks its own backup only every few hours. A call of {@link #turn} costs one listing
+ * and at most one check, until it finds something missing. One thread at a time, except for {@link
+ * #losses}.
  */
 final class TargetMonitor {
     private static final String WORK = "list the target";
@@ -31,8 +32,8 @@ final class TargetMonitor {
      */
     private static final int SWEEP_BEATS = 60;
 
-    /** A keyspace whose last check this member still relies on. */
-    private record Vouched(String name, KeyspaceBackup backup, long checkedNanos) {}
+    /** A keyspace that this member leads and has checked, with the time of its last check. */
+    private record Checked(String name, KeyspaceBackup backup, long checkedNanos) {}
 
     private final Target keyspaces;
     private final long freshNanos;
@@ -67,26 +68,26 @@ final class TargetMonitor {
     void turn(Map<KeyspaceBackup, String> running) {
         boolean hasNewLoss = countLosses(running.keySet());
         // Collect these before the listing, so that each had its folder when the listing began.
-        List<Vouched> vouched =
-                running.entrySet().stream().flatMap(TargetMonitor::vouched).toList();
+        List<Checked> checked =
+                running.entrySet().stream().flatMap(TargetMonitor::checked).toList();
         Set<String> folders;
         try {
-            folders = vouched.isEmpty() ? Set.of() : Set.copyOf(keyspaces.folders());
+            folders = checked.isEmpty() ? Set.of() : Set.copyOf(keyspaces.folders());
         } catch (IOException | RuntimeException | LinkageError e) {
-            vouched.forEach(each -> progress(each.backup()).problems.put(WORK, Failures.text(e)));
+            checked.forEach(each -> progress(each.backup()).problems.put(WORK, Failures.text(e)));
             return;
         }
         running.keySet().forEach(each -> progress(each).problems.remove(WORK));
         long now = clock.monotonicNanos();
-        // What has deleted one keyspace's objects, such as a lifecycle rule, may have hit all.
+        // Whatever has deleted one keyspace's objects, such as a lifecycle rule, may have hit all.
         boolean sweeps = hasNewLoss && now - sweptNanos >= sweepNanos;
         if (sweeps) {
             sweptNanos = now;
         }
-        vouched.stream()
+        checked.stream()
                 .filter(each -> sweeps || !folders.contains(each.name()))
                 .forEach(each -> each.backup().checkSoon());
-        vouched.stream()
+        checked.stream()
                 .filter(each -> now - each.checkedNanos() >= freshNanos)
                 // A check that fails tries again by itself, and would always be the oldest.
                 .filter(each ->
@@ -95,17 +96,18 @@ final class TargetMonitor {
                 .ifPresent(oldest -> oldest.backup().checkSoon());
     }
 
-    private static Stream<Vouched> vouched(Map.Entry<KeyspaceBackup, String> replica) {
+    private static Stream<Checked> checked(Map.Entry<KeyspaceBackup, String> replica) {
         WriterSession.Proof proof = progress(replica.getKey()).proof();
         return proof == null
                 ? Stream.of()
-                : Stream.of(new Vouched(replica.getValue(), replica.getKey(), proof.nanos()));
+                : Stream.of(new Checked(replica.getValue(), replica.getKey(), proof.nanos()));
     }
 
     private static BackupProgress progress(KeyspaceBackup backup) {
         return backup.backup().context().progress();
     }
 
+    /** Adds the keyspaces' new losses to {@link #losses}, and returns whether there were any. */
     private boolean countLosses(Set<KeyspaceBackup> running) {
         Map<KeyspaceBackup, Long> now = new HashMap<>();
         long before = losses;

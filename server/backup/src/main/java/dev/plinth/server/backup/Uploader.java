@@ -7,7 +7,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Moves changes from the journal to the target while this member leads. One thread.
+ * Uploads changes from the member's journal to the backup's target while this member leads. Each
+ * upload is one object, a <em>delta</em>. One thread.
  *
  * <p>Only committed entries are uploaded. So a deposed leader does no harm: its deltas overlap with
  * those of its successor, and say the same.
@@ -25,11 +26,15 @@ final class Uploader {
     private final DeltaWriter writer;
     private final RetryBackoff retries;
 
-    /** The first index that is certainly not before this process's announcement. */
+    /**
+     * The first log index that is certainly not before the entry with which this process has
+     * announced itself. A cluster that was cloned from the data directories before this start has
+     * other entries from here on. It is {@code Long.MAX_VALUE} until {@link #announced}.
+     */
     private volatile long ownFromIndex = Long.MAX_VALUE;
 
-    private long uploadedNanos;
-    private long heartbeatNanos;
+    private long lastUploadNanos;
+    private long lastActivityNanos;
     private CompletableFuture<Void> heartbeat = CompletableFuture.completedFuture(null);
 
     Uploader(Archive archive, SegmentChooser segmentChooser, BackupContext context) {
@@ -59,7 +64,8 @@ final class Uploader {
         // once it has applied the term's empty entry, which the journal leaves out.
         Journal.Place end = journal.awaitEnd();
         long applied = Math.max(journal.appliedIndex(), end == null ? 0 : end.moment().index());
-        // A replica that restarts announces nothing, so only its next entry is its cluster's own.
+        // A keyspace's replica announces nothing when it restarts, so only its next entry is
+        // certainly new.
         ownFromIndex = context.pace().quiesces() ? applied + 1 : applied;
     }
 
@@ -77,7 +83,7 @@ final class Uploader {
         }
         return journal.bytesAfter(current.uploaded) == 0
                 ? BackupProgress.NEVER
-                : context.nanosLeft(context.schedule().intervalNanos(), uploadedNanos);
+                : context.nanosLeft(context.schedule().intervalNanos(), lastUploadNanos);
     }
 
     /** Does one step, if one is due. Returns whether it did. */
@@ -88,12 +94,16 @@ final class Uploader {
             finish();
             return false;
         }
-        WriterSession current = currentSession();
+        WriterSession current = dropSessionIfLost();
         updateLag(current);
         return retries.attempt(() -> current == null ? beginSession() : uploadIfDue(current));
     }
 
-    private @Nullable WriterSession currentSession() {
+    /**
+     * Ends the session if the target has lost its folder. Returns the session that remains; null if
+     * there is none.
+     */
+    private @Nullable WriterSession dropSessionIfLost() {
         WriterSession current = progress.session;
         if (current == null || !current.isLost) {
             return current;
@@ -109,9 +119,9 @@ final class Uploader {
         WriterSession current = progress.session;
         Journal.Place end = current == null || current.isLost ? null : journal.awaitEnd();
         if (current != null && end != null) {
-            boolean isMoving = true;
-            while (isMoving && current.uploaded.position() < end.position()) {
-                isMoving = retries.attempt(() -> upload(current));
+            boolean hasUploaded = true;
+            while (hasUploaded && current.uploaded.position() < end.position()) {
+                hasUploaded = retries.attempt(() -> upload(current));
             }
         }
     }
@@ -143,8 +153,9 @@ final class Uploader {
 
     private boolean beginSession() throws IOException {
         WriterSession begun = segmentChooser.step(ownFromIndex);
-        heartbeatNanos = context.clock().monotonicNanos();
-        uploadedNanos = heartbeatNanos - context.schedule().intervalNanos();
+        lastActivityNanos = context.clock().monotonicNanos();
+        // The first upload need not wait for the interval.
+        lastUploadNanos = lastActivityNanos - context.schedule().intervalNanos();
         progress.session = begun;
         return begun != null;
     }
@@ -156,7 +167,7 @@ final class Uploader {
             return false;
         }
         boolean isDue =
-                context.hasPassed(schedule.intervalNanos(), uploadedNanos)
+                context.hasPassed(schedule.intervalNanos(), lastUploadNanos)
                         || journal.isFilling(current.uploaded, schedule.objectBytes())
                         || progress.wantedUpload.get() > current.uploaded.moment().index();
         return isDue && upload(current);
@@ -170,8 +181,8 @@ final class Uploader {
         long pause = Math.max(context.pace().heartbeatNanos(), context.schedule().intervalNanos());
         if (!context.pace().quiesces()
                 && heartbeat.isDone()
-                && context.hasPassed(pause, heartbeatNanos)) {
-            heartbeatNanos = context.clock().monotonicNanos();
+                && context.hasPassed(pause, lastActivityNanos)) {
+            lastActivityNanos = context.clock().monotonicNanos();
             heartbeat = context.member().catchUp();
         }
     }
@@ -197,10 +208,10 @@ final class Uploader {
         }
         current.uploaded = written.end();
         current.deltas.incrementAndGet();
-        heartbeatNanos = startNanos;
+        lastActivityNanos = startNanos;
         if (written.end().position() == from.position() + bytes) {
-            uploadedNanos = startNanos;
-            // What waits now has come during this upload.
+            lastUploadNanos = startNanos;
+            // The delta had all waiting changes, so any that wait now have come during this upload.
             progress.waitingSinceNanos = startNanos;
         }
         updateLag(current);

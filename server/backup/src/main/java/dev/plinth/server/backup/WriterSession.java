@@ -12,8 +12,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The time during which this member writes to one segment. {@link Uploader} begins and ends it, and
- * the maintenance works for it on another thread.
+ * The time during which this member writes to one segment, which is a folder of the backup's
+ * target. {@link Uploader} begins and ends the session. {@link BackupMaintenance} reads it on
+ * another thread, and records its checks in it.
  */
 final class WriterSession {
     /**
@@ -21,7 +22,8 @@ final class WriterSession {
      *
      * @param copy the newest copy that can be restored with this member's key; null for none
      * @param reached where the changes after that copy lead without a gap; null without a copy
-     * @param isWhole whether that is all that was uploaded, so that later uploads extend it
+     * @param isWhole whether {@code reached} covers all that was uploaded, so that later uploads
+     *     can be restored too
      * @param wantsCopy whether a new copy is needed before the schedule says so
      * @param nanos when the check began
      */
@@ -40,15 +42,16 @@ final class WriterSession {
     final SegmentLabel label;
     private final long term;
 
-    /** Where the earlier leaders have stopped. */
+    /** The journal's place at which this session's uploads begin. */
     final Journal.Place first;
 
     /** All changes up to here were uploaded. */
     volatile Journal.Place uploaded;
 
+    /** How many objects with changes this session has uploaded. */
     final AtomicLong deltas = new AtomicLong();
 
-    /** Null before the first check. */
+    /** The result of the latest check; null before the first one. */
     volatile @Nullable Proof proof;
 
     /** Whether the target no longer has the segment. The session ends then. */
@@ -62,7 +65,7 @@ final class WriterSession {
         this.uploaded = first;
     }
 
-    /** Whether the member has led all the time since it looked at the target. */
+    /** Whether the member has led all the time since it listed the target to begin this session. */
     boolean isLedBy(BackupLeadership member) {
         return member.leads() && member.term() == term;
     }
@@ -85,6 +88,7 @@ final class WriterSession {
         }
     }
 
+    /** Returns the error message for a label that has disappeared. */
     String absence() {
         return "the target no longer has "
                 + SegmentLabel.name(segment)
@@ -99,6 +103,7 @@ final class WriterSession {
         if (label.key().isEmpty()) {
             return true;
         }
+        // One index earlier, because a copy may lie in the segment that ends with its start.
         List<BackupHistory.Stretch> stretches = history.since(start.index() - 1);
         for (BackupHistory.Stretch stretch : stretches) {
             SegmentLabel other = stretch.segment().label();
@@ -106,7 +111,8 @@ final class WriterSession {
                 return false;
             }
         }
-        // A label may have been added to a segment of release 0.3, whose keys nobody knows.
+        // A label may have been added later to a segment of release 0.3, whose older objects have
+        // unknown keys. So the copy must not have begun before the label was written.
         SegmentLabel oldest = stretches.getFirst().segment().label();
         return oldest != null && oldest.own().index() <= start.index();
     }

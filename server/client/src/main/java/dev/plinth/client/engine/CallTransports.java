@@ -16,7 +16,9 @@ final class CallTransports implements AutoCloseable {
     private final EngineSettings settings;
     private volatile @Nullable Connection connection;
 
-    /** Null while a call uses it, and after it was given up. */
+    /**
+     * Null while a call uses the shortcut, after it was closed, and if the client never had one.
+     */
     private @Nullable Shortcut shortcut;
 
     /** The event loop of a connection that has replaced the shortcut; null until then. */
@@ -62,6 +64,10 @@ final class CallTransports implements AutoCloseable {
         return taken;
     }
 
+    /**
+     * Makes the shortcut available again. Returns false if it is no longer wanted, and the caller
+     * must close it.
+     */
     private synchronized boolean putBack(Shortcut taken) {
         shortcut = isClosed || hasConnection() ? null : taken;
         return shortcut != null;
@@ -76,7 +82,7 @@ final class CallTransports implements AutoCloseable {
     }
 
     /**
-     * Returns the connection, which replaces the shortcut.
+     * Returns the connection. If there is none yet, opens it and closes the shortcut.
      *
      * @throws IllegalStateException if a file for TLS has become unusable since the client was made
      */
@@ -103,15 +109,17 @@ final class CallTransports implements AutoCloseable {
         return open;
     }
 
-    int servers() {
+    int serverCount() {
         Connection open = connection;
         return (open == null ? settings.endpoints() : open.endpoints().current()).size();
     }
 
-    /** Adds to the status of a timeout why connecting fails, if that is known. */
-    Status explained(Status status) {
+    /**
+     * If the status is a timeout and the reason why connecting fails is known, adds that reason.
+     */
+    Status withConnectFailure(Status status) {
         Connection open = connection;
-        return open == null ? status : open.explained(status);
+        return open == null ? status : open.withConnectFailure(status);
     }
 
     boolean isClosed() {

@@ -27,29 +27,29 @@ final class Connection implements AutoCloseable {
 
     /**
      * After each failed attempt to connect, gRPC waits longer, up to two minutes, and it has no
-     * setting for that. Calls would fail and leases expire long after the servers are back. So a
-     * channel that reaches no server starts again with the shortest pause at this interval.
+     * setting for that. Calls would fail and leases expire long after the servers are back. So at
+     * this interval, a channel that reaches no server has its pause reset to the shortest one.
      */
     private static final int BACKOFF_RESET_SECONDS = 5;
 
     private final EngineSettings settings;
-    private final GrpcChannels ways;
+    private final GrpcChannels channels;
     private final ManagedChannel channel;
     private final Future<?> backoffResets;
 
-    /** Null if the caller supplied the event loops. */
-    private final @Nullable EventLoops own;
+    /** The event loops that {@link #close} must stop; null if the caller supplied them. */
+    private final @Nullable EventLoops ownedLoops;
 
     private Connection(
             EngineSettings settings,
-            GrpcChannels ways,
+            GrpcChannels channels,
             ManagedChannel channel,
             ScheduledExecutorService timer,
-            @Nullable EventLoops own) {
+            @Nullable EventLoops ownedLoops) {
         this.settings = settings;
-        this.ways = ways;
+        this.channels = channels;
         this.channel = channel;
-        this.own = own;
+        this.ownedLoops = ownedLoops;
         this.backoffResets =
                 timer.scheduleWithFixedDelay(
                         () -> resetBackoffIfFailing(channel),
@@ -59,7 +59,8 @@ final class Connection implements AutoCloseable {
     }
 
     private static void resetBackoffIfFailing(ManagedChannel channel) {
-        if (channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+        if (channel.getState(/* requestConnection= */ false)
+                == ConnectivityState.TRANSIENT_FAILURE) {
             channel.resetConnectBackoff();
         }
     }
@@ -67,26 +68,26 @@ final class Connection implements AutoCloseable {
     /**
      * Creates the channel without connecting.
      *
-     * @param shared the caller's event loops; null for one that ends with the connection
+     * @param shared the caller's event loops; null to create a loop that ends with the connection
      */
     static Connection open(EngineSettings settings, @Nullable EventLoops shared)
             throws IOException, GeneralSecurityException {
         EventLoops loops = shared == null ? EventLoops.selector() : shared;
-        EventLoops own = shared == null ? loops : null;
+        EventLoops ownedLoops = shared == null ? loops : null;
         try {
             TlsFiles files = Objects.requireNonNullElse(settings.tls(), TlsFiles.NONE);
-            GrpcChannels ways =
+            GrpcChannels channels =
                     new GrpcChannels(
                             settings.endpoints(),
                             settings.routes(),
                             loops.sockets(),
                             settings.encrypts() ? files.context() : null);
             ManagedChannel channel =
-                    ways.open(loops.group(), builder -> configure(builder, settings));
-            return new Connection(settings, ways, channel, loops.group(), own);
+                    channels.open(loops.group(), builder -> configure(builder, settings));
+            return new Connection(settings, channels, channel, loops.group(), ownedLoops);
         } catch (IOException | GeneralSecurityException | RuntimeException e) {
-            if (own != null) {
-                own.close();
+            if (ownedLoops != null) {
+                ownedLoops.close();
             }
             throw e;
         }
@@ -118,19 +119,21 @@ final class Connection implements AutoCloseable {
      * If a call ran out of time while a proxy or the TLS handshake fails, adds that reason to its
      * status. Returns any other status unchanged.
      */
-    Status explained(Status status) {
-        List<String> reasons = ways.failures();
+    Status withConnectFailure(Status status) {
+        List<String> reasons = channels.failures();
         if (reasons.isEmpty() || status.getCode() != Status.Code.DEADLINE_EXCEEDED) {
             return status;
         }
         String text = String.join("; ", reasons);
         return status.withDescription("context deadline exceeded: " + text)
                 .withCause(
-                        ways.failsAtProxy() ? new ConnectException(text) : new SSLException(text));
+                        channels.failsAtProxy()
+                                ? new ConnectException(text)
+                                : new SSLException(text));
     }
 
     EndpointList endpoints() {
-        return ways.endpoints();
+        return channels.endpoints();
     }
 
     ManagedChannel channel() {
@@ -142,8 +145,8 @@ final class Connection implements AutoCloseable {
     public void close() {
         backoffResets.cancel(false);
         channel.shutdownNow();
-        if (own != null) {
-            settings.tasks().execute(() -> endAfterChannel(own));
+        if (ownedLoops != null) {
+            settings.tasks().execute(() -> endAfterChannel(ownedLoops));
         }
     }
 

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param endpoints at least one
  * @param routes decides whether a connection goes through a proxy
- * @param tls null for plain text, unless the first endpoint's scheme requires TLS
+ * @param tls the files for TLS. If null, connections are plain text, unless the first endpoint's
+ *     scheme requires TLS
  * @param user null for no login
  * @param token null unless the program supplies its own tokens
  * @param loginTimeout time limit for a login

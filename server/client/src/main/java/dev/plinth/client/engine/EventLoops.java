@@ -32,7 +32,9 @@ public final class EventLoops implements AutoCloseable {
             Class<? extends Channel> unix) {
         this.group =
                 new MultiThreadIoEventLoopGroup(
-                        1, new DefaultThreadFactory("plinth-client-io", true), handlers);
+                        /* nThreads= */ 1,
+                        new DefaultThreadFactory("plinth-client-io", /* daemon= */ true),
+                        handlers);
         this.tcp = tcp;
         this.unix = unix;
     }
@@ -53,19 +55,19 @@ public final class EventLoops implements AutoCloseable {
                 : selector();
     }
 
-    /** The thread. */
+    /** The group that has the one event loop. */
     public EventLoopGroup group() {
         return group;
     }
 
-    /** The sockets that suit the thread. */
+    /** The socket classes and options that work with this event loop. */
     Sockets sockets() {
-        return new Sockets(tcp, unix, CONNECT_MILLIS, null);
+        return new Sockets(tcp, unix, CONNECT_MILLIS, /* source= */ null);
     }
 
     /** Tells the thread to stop, and does not wait for that. */
     @Override
     public void close() {
-        var _ = group.shutdownGracefully(0, 0, TimeUnit.SECONDS);
+        var _ = group.shutdownGracefully(/* quietPeriod= */ 0, /* timeout= */ 0, TimeUnit.SECONDS);
     }
 }

@@ -33,6 +33,8 @@ import org.jspecify.annotations.Nullable;
 public final class LeaseRenewer {
     private static final long SECOND = 1_000_000_000L;
     private static final long REOPEN_NANOS = SECOND / 2;
+
+    /** After this time without a response, a renewal is sent again. */
     private static final long RESEND_NANOS = SECOND;
 
     /** After this time without a response, the renewer tries another server. */
@@ -44,20 +46,22 @@ public final class LeaseRenewer {
     /** A lease to renew. All times are readings of the clock. */
     private static final class Renewal {
         final List<LeaseListener> listeners = new ArrayList<>();
+
+        /** When to send the next renewal. */
         long dueAt;
 
         /** When the lease counts as lost, unless a response arrives before. */
         long lostAt;
 
         /**
-         * When the requests without a response were sent on the current stream, the oldest first.
-         * The server responds to them in this order.
+         * The times at which the unanswered requests were sent on the current stream, the oldest
+         * first. The server responds to them in this order.
          */
         final Deque<Long> sentAt = new ArrayDeque<>(1);
 
-        Renewal(long now, long firstNanos) {
+        Renewal(long now, long firstResponseNanos) {
             this.dueAt = now;
-            this.lostAt = now + firstNanos;
+            this.lostAt = now + firstResponseNanos;
         }
     }
 
@@ -103,9 +107,9 @@ public final class LeaseRenewer {
     /**
      * Starts renewing a lease immediately.
      *
-     * @param firstNanos time limit for the first response
+     * @param firstResponseNanos time limit for the first response
      */
-    public void join(long lease, long firstNanos, LeaseListener listener) {
+    public void join(long lease, long firstResponseNanos, LeaseListener listener) {
         lock.lock();
         try {
             if (isClosed) {
@@ -113,7 +117,7 @@ public final class LeaseRenewer {
                 return;
             }
             long now = clock.getAsLong();
-            renewals.computeIfAbsent(lease, _ -> new Renewal(now, firstNanos))
+            renewals.computeIfAbsent(lease, _ -> new Renewal(now, firstResponseNanos))
                     .listeners
                     .add(listener);
             if (!isRunning) {
@@ -162,7 +166,7 @@ public final class LeaseRenewer {
         try {
             openAt = clock.getAsLong();
             while (!renewals.isEmpty()) {
-                long wakeAt = turn(clock.getAsLong());
+                long wakeAt = doDueWork(clock.getAsLong());
                 long nanos = wakeAt - clock.getAsLong();
                 if (nanos > 0) {
                     var _ = changed.awaitNanos(nanos);
@@ -176,7 +180,7 @@ public final class LeaseRenewer {
             Stream open = stream;
             stream = null;
             if (open != null) {
-                open.call.cancel("no more leases to renew", null);
+                open.call.cancel("no more leases to renew", /* cause= */ null);
             }
             lock.unlock();
         }
@@ -187,11 +191,11 @@ public final class LeaseRenewer {
      *
      * @return when to run again if nothing changes before
      */
-    private long turn(long now) {
+    private long doDueWork(long now) {
         Stream open = stream;
         if (open != null && open.isSilent(now)) {
             // The server or the network hangs. TCP would take much longer to notice.
-            leave(open, now);
+            abandon(open, now);
             open = null;
         }
         if (open == null && !isOpening && now - openAt >= 0) {
@@ -204,7 +208,7 @@ public final class LeaseRenewer {
             Renewal renewal = entry.getValue();
             if (now - renewal.lostAt >= 0) {
                 all.remove();
-                tell(renewal, Status.DEADLINE_EXCEEDED);
+                reportLoss(renewal, Status.DEADLINE_EXCEEDED);
                 continue;
             }
             if (open != null && now - renewal.dueAt >= 0) {
@@ -224,22 +228,29 @@ public final class LeaseRenewer {
         return wakeAt;
     }
 
-    /** Runs callbacks without holding the lock, because they may take long. */
-    private void tell(Renewal renewal, Status why) {
-        List<LeaseListener> told = List.copyOf(renewal.listeners);
-        executor.execute(() -> told.forEach(listener -> listener.lost(why)));
+    /**
+     * Tells the listeners that the lease is lost. They run on the executor, without the lock,
+     * because they may take long.
+     */
+    private void reportLoss(Renewal renewal, Status why) {
+        List<LeaseListener> listeners = List.copyOf(renewal.listeners);
+        executor.execute(() -> listeners.forEach(listener -> listener.lost(why)));
     }
 
     private void loseAll(Status why) {
-        renewals.values().forEach(renewal -> tell(renewal, why));
+        renewals.values().forEach(renewal -> reportLoss(renewal, why));
         renewals.clear();
     }
 
+    /**
+     * Gets an authentication token in the background, and then opens a stream. If there is no
+     * token, the next attempt is at {@link #openAt}.
+     */
     private void open(long now) {
         isOpening = true;
         openAt = now + REOPEN_NANOS;
         var _ =
-                rpc.streamToken(SILENT_NANOS)
+                rpc.streamToken(/* nanosMax= */ SILENT_NANOS)
                         .whenCompleteAsync(
                                 (token, _) -> {
                                     lock.lock();
@@ -269,9 +280,10 @@ public final class LeaseRenewer {
                 // The request was sent before the last listener left and a new one joined.
                 return;
             }
+            // The server returns 0 if there is no such lease.
             if (response.getTTL() <= 0) {
                 renewals.remove(response.getID());
-                tell(renewal, EtcdError.LEASE_NOT_FOUND.status());
+                reportLoss(renewal, EtcdError.LEASE_NOT_FOUND.status());
             } else {
                 long ttlNanos = response.getTTL() * SECOND;
                 renewal.lostAt = sentAt + ttlNanos;
@@ -296,9 +308,10 @@ public final class LeaseRenewer {
             if (hasLostLeader) {
                 loseAll(status);
             } else if (isRefusal.test(status) && !rpc.mayTryOtherToken(status.getDescription())) {
+                // The server responds in order, so it has refused the oldest unanswered request.
                 loseRefused(from.pending.peek(), status);
             }
-            leave(from, clock.getAsLong() + REOPEN_NANOS);
+            abandon(from, clock.getAsLong() + REOPEN_NANOS);
             changed.signalAll();
         } finally {
             lock.unlock();
@@ -306,9 +319,9 @@ public final class LeaseRenewer {
     }
 
     /** Gives up a stream. At {@code reopenAt}, another one is opened and all leases are renewed. */
-    private void leave(Stream old, long reopenAt) {
+    private void abandon(Stream old, long reopenAt) {
         stream = null;
-        old.call.cancel("continues on another stream", null);
+        old.call.cancel("continues on another stream", /* cause= */ null);
         openAt = reopenAt;
         for (Renewal renewal : renewals.values()) {
             renewal.dueAt = reopenAt;
@@ -317,7 +330,7 @@ public final class LeaseRenewer {
     }
 
     /**
-     * Loses the lease that the server has refused to renew. The others continue on a new stream.
+     * Gives up the lease that the server has refused to renew. The others continue on a new stream.
      *
      * @param lease null if the server has refused the stream itself, which concerns all leases
      */
@@ -328,15 +341,15 @@ public final class LeaseRenewer {
         }
         Renewal refused = renewals.remove(lease);
         if (refused != null) {
-            tell(refused, why);
+            reportLoss(refused, why);
         }
     }
 
     /** One stream to one server. Only the renewer's thread sends on it. */
     private final class Stream extends ClientCall.Listener<LeaseKeepAliveResponse> {
         /**
-         * The leases of the requests without a response. The server responds to them in this order;
-         * the proxy may respond to several requests for one lease at once.
+         * The leases of the unanswered requests. A server responds to them in this order, but a
+         * gRPC proxy may respond to several requests for one lease at once.
          */
         private final Deque<Long> pending = new ArrayDeque<>();
 

@@ -14,11 +14,13 @@ public final class OrderingGuard {
     /** How often each member is asked on average before the read fails. */
     private static final int ROUNDS = 5;
 
-    private final AtomicLong greatest = new AtomicLong();
+    private final AtomicLong highestRevision = new AtomicLong();
     private final EndpointList endpoints;
     private final Supplier<RuntimeException> allStale;
 
-    /** {@code allStale} creates the failure of a read that no member could serve. */
+    /**
+     * Creates a guard. {@code allStale} creates the failure of a read that got only old responses.
+     */
     public OrderingGuard(EndpointList endpoints, Supplier<RuntimeException> allStale) {
         this.endpoints = endpoints;
         this.allStale = allStale;
@@ -26,7 +28,7 @@ public final class OrderingGuard {
 
     /** Records the revision of a response. */
     public void saw(long revision) {
-        greatest.accumulateAndGet(revision, Math::max);
+        highestRevision.accumulateAndGet(revision, Math::max);
     }
 
     /**
@@ -39,16 +41,16 @@ public final class OrderingGuard {
     }
 
     private <R> CompletableFuture<R> ordered(
-            Supplier<CompletableFuture<R>> call, ToLongFunction<R> revision, int attempts) {
-        long least = greatest.get();
+            Supplier<CompletableFuture<R>> call, ToLongFunction<R> revision, int attemptsLeft) {
+        long least = highestRevision.get();
         return call.get()
                 .thenCompose(result -> {
                     if (revision.applyAsLong(result) >= least) {
                         saw(revision.applyAsLong(result));
                         return CompletableFuture.completedFuture(result);
                     }
-                    return attempts > 1
-                            ? ordered(call, revision, attempts - 1)
+                    return attemptsLeft > 1
+                            ? ordered(call, revision, attemptsLeft - 1)
                             : CompletableFuture.failedFuture(allStale.get());
                 });
     }

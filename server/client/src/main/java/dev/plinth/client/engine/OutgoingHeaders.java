@@ -13,7 +13,8 @@ import java.util.Map;
  */
 public record OutgoingHeaders(boolean requiresLeader, Map<String, String> more) {
     /** No headers except those that every call has. */
-    public static final OutgoingHeaders NONE = new OutgoingHeaders(false, Map.of());
+    public static final OutgoingHeaders NONE =
+            new OutgoingHeaders(/* requiresLeader= */ false, Map.of());
 
     private static final String API_VERSION = "3.7";
     private static final Metadata.Key<String> TOKEN = key("token");
@@ -40,8 +41,8 @@ public record OutgoingHeaders(boolean requiresLeader, Map<String, String> more) 
         return headers;
     }
 
-    /** Returns the same headers by name. */
-    Map<String, String> all(String token) {
+    /** Returns the headers of {@link #withToken} as a map from names to values. */
+    Map<String, String> toMap(String token) {
         Metadata headers = withToken(token);
         Map<String, String> all = new HashMap<>();
         for (String name : headers.keys()) {

@@ -5,16 +5,18 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.api.etcdserverpb.TxnResponse;
 
 /**
- * Lets the recipes send the protocol's own messages through a view of the client. The methods are
- * protected, so that they are not part of the client's API.
+ * The base class of the client's {@code Kv}. It lets the recipes, such as locks and elections, send
+ * etcd's protobuf messages directly. The methods are protected, so that they are not part of the
+ * client's API.
  */
 public abstract class RawKv {
-    /** Runs a transaction whose keys already start with the view's namespace. */
+    /** Runs a transaction whose keys already start with {@link #rawNamespace}. */
     protected abstract TxnResponse rawTxn(TxnRequest request);
 
+    /** The prefix that the client adds to all keys; empty if it has none. */
     protected abstract ByteString rawNamespace();
 
-    /** Calls these methods from other packages. */
+    /** Lets other packages call the protected methods. */
     public record Access(RawKv kv) {
         public TxnResponse txn(TxnRequest request) {
             return kv.rawTxn(request);

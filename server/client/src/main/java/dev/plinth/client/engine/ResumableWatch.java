@@ -37,11 +37,14 @@ public final class ResumableWatch {
 
     private long id;
 
-    /** The position: all earlier changes are delivered. 0 until the server has chosen the start. */
+    /**
+     * The position: all changes before this revision have been delivered. 0 until the server has
+     * chosen the start.
+     */
     private long nextRevision;
 
     /** The store's revision when the server created the watch on the current stream. */
-    private long createdAt;
+    private long revisionAtCreation;
 
     /** Whether any server has ever confirmed the watch. */
     private boolean wasCreated;
@@ -49,7 +52,10 @@ public final class ResumableWatch {
     /** How many of the next responses to progress requests may be older than this watch. */
     private int progressesToIgnore;
 
-    /** Changes of a revision that may be incomplete. */
+    /**
+     * The changes of the last revision, held back because the next fragment of a split response may
+     * bring more of them.
+     */
     private List<Event> held = new ArrayList<>();
 
     ResumableWatch(WatchCreateRequest request, WatchListener listener) {
@@ -93,13 +99,14 @@ public final class ResumableWatch {
     }
 
     /**
-     * Builds the request that resumes the watch at its position.
+     * Gives the watch a new id and the stage {@code CREATING}, and returns the request that creates
+     * it at its position.
      *
      * @param reportsProgress whether to ask for reports of progress even if the program did not.
      *     Without them, the position of a watch on a quiet key would stay where it is until it is
      *     compacted, and the watch could not resume
      */
-    WatchCreateRequest creation(long newId, boolean reportsProgress) {
+    WatchCreateRequest startCreating(long newId, boolean reportsProgress) {
         id = newId;
         stage = Stage.CREATING;
         return request.toBuilder()
@@ -115,16 +122,16 @@ public final class ResumableWatch {
     }
 
     /**
-     * The server has confirmed the watch.
+     * Handles the server's confirmation of the watch.
      *
-     * @param pending progress requests that the server may have answered before it created the
-     *     watch
+     * @param olderProgressRequests the number of progress requests that the server may have
+     *     answered before it created the watch
      */
-    void created(WatchResponse response, int pending) {
+    void created(WatchResponse response, int olderProgressRequests) {
         long revision = response.getHeader().getRevision();
         stage = Stage.ACTIVE;
-        createdAt = revision;
-        progressesToIgnore = pending;
+        revisionAtCreation = revision;
+        progressesToIgnore = olderProgressRequests;
         if (nextRevision == 0) {
             nextRevision = revision + 1;
         }
@@ -139,22 +146,24 @@ public final class ResumableWatch {
      *
      * @return whether there was room; if not, nothing was delivered
      */
-    boolean events(WatchResponse response) {
+    boolean deliver(WatchResponse response) {
+        // This appends to held. If the listener has no room, rewind() discards the list before the
+        // watch resumes.
         List<Event> events = held;
         for (Event event : response.getEventsList()) {
             if (event.getKv().getModRevision() >= nextRevision) {
                 events.add(event);
             }
         }
-        int whole = response.getFragment() ? beginOfLastRevision(events) : events.size();
-        if (whole == 0) {
+        int completeCount = response.getFragment() ? beginOfLastRevision(events) : events.size();
+        if (completeCount == 0) {
             return true;
         }
-        if (!listener.changed(response, List.copyOf(events.subList(0, whole)))) {
+        if (!listener.changed(response, List.copyOf(events.subList(0, completeCount)))) {
             return false;
         }
-        nextRevision = events.get(whole - 1).getKv().getModRevision() + 1;
-        held = new ArrayList<>(events.subList(whole, events.size()));
+        nextRevision = events.get(completeCount - 1).getKv().getModRevision() + 1;
+        held = new ArrayList<>(events.subList(completeCount, events.size()));
         return true;
     }
 
@@ -172,7 +181,7 @@ public final class ResumableWatch {
         return begin;
     }
 
-    /** The server reports that it has sent all changes up to a revision to this watch. */
+    /** Handles the server's report that it has sent this watch all changes up to a revision. */
     void progress(WatchResponse response) {
         advance(response, request.getProgressNotify());
     }
@@ -184,17 +193,18 @@ public final class ResumableWatch {
      * past changes.
      */
     void progressOfAll(WatchResponse response) {
-        if (nextRevision <= createdAt && progressesToIgnore > 0) {
+        // The first condition holds while the watch may still wait for past changes.
+        if (nextRevision <= revisionAtCreation && progressesToIgnore > 0) {
             progressesToIgnore--;
         } else {
-            advance(response, true);
+            advance(response, /* tellsListener= */ true);
         }
     }
 
-    private void advance(WatchResponse response, boolean isWanted) {
+    private void advance(WatchResponse response, boolean tellsListener) {
         if (held.isEmpty()) {
             nextRevision = Math.max(nextRevision, response.getHeader().getRevision() + 1);
-            if (isWanted) {
+            if (tellsListener) {
                 listener.progressed(response);
             }
         }

@@ -11,8 +11,8 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which failed calls are retried, how often, and after what pause. The client first tries
- * as many servers as form a quorum, without a pause; then it pauses.
+ * Decides which failed calls are retried, how often, and after what pause. Attempts come in rounds:
+ * the client tries as many servers as form a quorum, and pauses only after the last of them.
  *
  * @param attemptsMax number of attempts including the first, at least 1
  * @param pauseNanos time between rounds
@@ -66,7 +66,8 @@ public record RetryRules(int attemptsMax, long pauseNanos, double jitter, boolea
     /**
      * Whether a failed call may be retried.
      *
-     * @param isHarmless whether the method may run twice or the call was never sent
+     * @param isHarmless whether a second attempt does no harm, because the method may run twice or
+     *     the call was never sent
      * @param endpoints number of servers. A learner rejects a call before it does anything, so
      *     another server may take it
      */
@@ -86,7 +87,9 @@ public record RetryRules(int attemptsMax, long pauseNanos, double jitter, boolea
         };
     }
 
-    /** Returns how long to wait after an attempt; the first attempt has the number 1. */
+    /**
+     * Returns how long to wait after {@code attempts} attempts have failed. It is 0 within a round.
+     */
     long pauseNanos(int attempts, int endpoints, RandomGenerator random) {
         int quorum = endpoints / 2 + 1;
         return attempts % quorum != 0

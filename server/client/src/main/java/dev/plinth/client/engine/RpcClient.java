@@ -63,6 +63,8 @@ public final class RpcClient implements AutoCloseable {
     private final RandomGenerator random;
     private final TokenCache tokens;
     private final TokenWaiters waiters = new TokenWaiters();
+
+    /** Whether the client logs in as a user, or gets tokens from the program. */
     private final boolean hasIdentity;
 
     private RpcClient(
@@ -81,8 +83,8 @@ public final class RpcClient implements AutoCloseable {
     /**
      * Creates a client, which connects when the first call needs it.
      *
-     * @param loops event loops that several clients share and the caller closes after them; null
-     *     for one that ends with this client
+     * @param loops event loops that several clients share and the caller closes after them; null to
+     *     create a loop that ends with this client
      * @throws IOException if a file for TLS cannot be read
      * @throws GeneralSecurityException if a file for TLS has the wrong content
      */
@@ -97,14 +99,16 @@ public final class RpcClient implements AutoCloseable {
     }
 
     /**
-     * Creates a client that starts gRPC only when the shortcut is not enough. Until then, {@link
-     * #call} and the login block their caller. The client closes the shortcut.
+     * Creates a client that makes its calls with {@code shortcut}, which starts faster than gRPC,
+     * and starts gRPC only for a call that the shortcut cannot make. Until then, {@link #call} and
+     * the login block their caller. The client closes the shortcut.
      */
     public static RpcClient startingWith(
             Shortcut shortcut, EngineSettings settings, Failures failures, RandomGenerator random) {
         return new RpcClient(new CallTransports(settings, shortcut), settings, failures, random);
     }
 
+    /** Returns where tokens come from: the program, a login, or nowhere. */
     private TokenCache.Source source() {
         Supplier<String> program = settings.token();
         if (program != null) {
@@ -122,9 +126,9 @@ public final class RpcClient implements AutoCloseable {
     }
 
     /**
-     * Corrects the status of a broken connection. If a connection breaks during a write, gRPC
-     * reports UNKNOWN with the transport's exception as the cause; a status that a server sent
-     * never has a cause.
+     * Returns UNAVAILABLE in place of the status of a broken connection, and any other status
+     * unchanged. If a connection breaks while gRPC writes to it, gRPC reports UNKNOWN with the
+     * transport's exception as the cause; a status that a server sent never has a cause.
      */
     public static Status understood(Status status) {
         return status.getCode() == Code.UNKNOWN && status.getCause() != null
@@ -134,14 +138,16 @@ public final class RpcClient implements AutoCloseable {
                 : status;
     }
 
-    /** Whether a call failed because of its token and the client can get a new one. */
+    /**
+     * Whether the error text {@code refusal} blames the token, and the client can get a new one.
+     */
     public boolean mayTryOtherToken(@Nullable String refusal) {
         return hasIdentity && RetryRules.wantsToken(refusal);
     }
 
     /** Converts the status of a stream that has ended into an exception. */
     Throwable failure(Status status) {
-        return failures.of(status, false);
+        return failures.of(status, /* mayBeDone= */ false);
     }
 
     /** The list of servers, which may change at any time. */
@@ -164,15 +170,15 @@ public final class RpcClient implements AutoCloseable {
      * Makes a call. Cancelling the future cancels the call.
      *
      * @param deadline for the call with all its retries; null for no time limit
-     * @param reading converts the response into the result
+     * @param toResult converts the response into the result
      */
     public <Q, A, R> CompletableFuture<R> call(
             MethodDescriptor<Q, A> method,
             Q request,
             OutgoingHeaders headers,
             @Nullable Deadline deadline,
-            Function<A, R> reading) {
-        return new Unary<>(method, request, headers, deadline, reading, hasIdentity).start();
+            Function<A, R> toResult) {
+        return new Unary<>(method, request, headers, deadline, toResult, hasIdentity).start();
     }
 
     /**
@@ -219,7 +225,10 @@ public final class RpcClient implements AutoCloseable {
         return call;
     }
 
-    /** Returns a channel that sends the token, for calls made without this class. */
+    /**
+     * Returns a channel that adds the headers and the token to each call. Its calls get none of
+     * this class's retries.
+     */
     public Channel identified(OutgoingHeaders headers, String token) {
         return ClientInterceptors.intercept(
                 transports.connection().channel(),
@@ -257,8 +266,8 @@ public final class RpcClient implements AutoCloseable {
         private final MethodDescriptor<Q, A> method;
         private final Q request;
         private final OutgoingHeaders headers;
-        private final Function<A, R> reading;
-        private final boolean isIdentified;
+        private final Function<A, R> toResult;
+        private final boolean sendsToken;
         private final boolean isRepeatable;
         private volatile @Nullable Deadline deadline;
         private volatile @Nullable ClientCall<Q, A> current;
@@ -274,14 +283,14 @@ public final class RpcClient implements AutoCloseable {
                 Q request,
                 OutgoingHeaders headers,
                 @Nullable Deadline deadline,
-                Function<A, R> reading,
-                boolean isIdentified) {
+                Function<A, R> toResult,
+                boolean sendsToken) {
             this.method = method;
             this.request = request;
             this.headers = headers;
             this.deadline = deadline;
-            this.reading = reading;
-            this.isIdentified = isIdentified;
+            this.toResult = toResult;
+            this.sendsToken = sendsToken;
             this.isRepeatable = RetryRules.isRepeatable(method.getFullMethodName(), request);
         }
 
@@ -290,7 +299,7 @@ public final class RpcClient implements AutoCloseable {
                     result.whenComplete((_, _) -> {
                         ClientCall<Q, A> call = current;
                         if (result.isCancelled() && call != null) {
-                            call.cancel("cancelled by the caller", null);
+                            call.cancel("cancelled by the caller", /* cause= */ null);
                         }
                     });
             attempt();
@@ -298,13 +307,17 @@ public final class RpcClient implements AutoCloseable {
         }
 
         private void attempt() {
-            if (isIdentified) {
+            if (sendsToken) {
                 attemptWith(tokens.current());
             } else {
-                send("");
+                send(/* token= */ "");
             }
         }
 
+        /**
+         * Sends the call once the token has arrived, or fails it if the login fails or the deadline
+         * passes first.
+         */
         private void attemptWith(CompletableFuture<String> token) {
             Deadline limit = deadline;
             // The login has its own time limit, since other calls may wait for it, too.
@@ -321,11 +334,16 @@ public final class RpcClient implements AutoCloseable {
             waiters.add(token, () -> sendWith(token));
         }
 
+        /**
+         * Fails the call because no token has arrived. The result is unused: {@code exceptionally}
+         * requires one.
+         */
         private String failWithoutToken(Throwable failure) {
             if (unwrapped(failure) instanceof TimeoutException) {
                 // This runs on the JDK's only thread for timeouts. The caller's code could block
                 // it.
-                settings.tasks().execute(() -> end(Status.DEADLINE_EXCEEDED, false));
+                settings.tasks()
+                        .execute(() -> end(Status.DEADLINE_EXCEEDED, /* mayBeDone= */ false));
             } else {
                 result.completeExceptionally(unwrapped(failure));
             }
@@ -348,12 +366,12 @@ public final class RpcClient implements AutoCloseable {
         }
 
         private void send(String token) {
-            // gRPC has such a limit too. But if a message breaks it while its call waits for a
-            // connection, the whole channel fails for good.
+            // Check the size here instead of using gRPC's own limit. If a message exceeds that one
+            // while its call waits for a connection, the whole channel fails for good.
             int size = request instanceof MessageLite message ? message.getSerializedSize() : 0;
             if (size > settings.sendBytesMax()) {
                 String text = "message too large " + size + " > " + settings.sendBytesMax();
-                end(Status.RESOURCE_EXHAUSTED.withDescription(text), false);
+                end(Status.RESOURCE_EXHAUSTED.withDescription(text), /* mayBeDone= */ false);
                 return;
             }
             attempts++;
@@ -371,7 +389,7 @@ public final class RpcClient implements AutoCloseable {
             Shortcut.Outcome<A> outcome =
                     transports.tryShortcut(shortcut ->
                             shortcut.call(
-                                    method, request, headers.all(token), isRepeatable, limit));
+                                    method, request, headers.toMap(token), isRepeatable, limit));
             if (outcome != null) {
                 ended(outcome.status(), outcome.response(), token, outcome.wasSent());
                 return true;
@@ -380,10 +398,11 @@ public final class RpcClient implements AutoCloseable {
             try {
                 var _ = transports.connection();
             } catch (RuntimeException e) {
-                end(Status.UNAVAILABLE.withDescription(e.getMessage()), false);
+                end(Status.UNAVAILABLE.withDescription(e.getMessage()), /* mayBeDone= */ false);
                 return true;
             }
-            // The time limit is for the servers, and not for the start of gRPC.
+            // Extend the deadline by the time that starting gRPC took, because the limit is meant
+            // for the servers.
             if (limit != null) {
                 deadline = limit.offset(System.nanoTime() - start, TimeUnit.NANOSECONDS);
             }
@@ -394,9 +413,12 @@ public final class RpcClient implements AutoCloseable {
             Connection connection = transports.connection();
             SendTracer tracer = new SendTracer();
             // gRPC starts a call that has waited for the connection on the call's executor, whose
-            // threads would mix up the order.
+            // threads would mix up the order of calls. So while the connection is not ready, the
+            // call gets an executor that runs tasks directly, and Listener moves the end of the
+            // call to the configured one.
             Executor callbacks =
-                    connection.channel().getState(false) == ConnectivityState.READY
+                    connection.channel().getState(/* requestConnection= */ false)
+                                    == ConnectivityState.READY
                             ? null
                             : settings.callbacks();
             ClientCall<Q, A> call =
@@ -413,68 +435,70 @@ public final class RpcClient implements AutoCloseable {
             call.start(new Listener(token, tracer, callbacks), headers.withToken(token));
             call.sendMessage(request);
             call.halfClose();
-            // If a server wrongly sent two messages and we had requested one, the call would never
-            // end.
+            // Request two responses although one is expected. Otherwise the call would never end if
+            // a server wrongly sent two.
             call.request(2);
             // If the caller cancelled before current was set, start() did not see this call.
             if (result.isCancelled()) {
-                call.cancel("cancelled by the caller", null);
+                call.cancel("cancelled by the caller", /* cause= */ null);
             }
         }
 
         private void ended(Status status, @Nullable A response, String token, boolean wasSent) {
             if (status.isOk() && response != null) {
-                read(response);
+                completeWith(response);
             } else {
                 Status known =
                         status.isOk()
                                 ? Status.INTERNAL.withDescription(
                                         "the call ended without a response")
                                 : understood(status);
-                failed(known, token, wasSent);
+                retryOrFail(known, token, wasSent);
             }
         }
 
-        private void read(A response) {
+        private void completeWith(A response) {
             try {
-                result.complete(reading.apply(response));
+                result.complete(toResult.apply(response));
             } catch (RuntimeException e) {
                 result.completeExceptionally(e);
             }
         }
 
-        private void failed(Status status, String token, boolean wasSent) {
+        private void retryOrFail(Status status, String token, boolean wasSent) {
             boolean isHarmless = isRepeatable || !wasSent;
             if (isHarmless && transports.isClosed()) {
-                end(CLOSED, false);
-            } else if (attempts >= settings.retries().attemptsMax() || isOver()) {
+                end(CLOSED, /* mayBeDone= */ false);
+            } else if (attempts >= settings.retries().attemptsMax() || isPastDeadline()) {
                 end(status, !isHarmless);
-            } else if (isIdentified && RetryRules.wantsToken(status.getDescription())) {
+            } else if (sendsToken && RetryRules.wantsToken(status.getDescription())) {
                 // A call with such a token has changed nothing, so even a write may be repeated.
-                pause(() -> attemptWith(tokens.replace(token)));
-            } else if (settings.retries().isAllowed(isHarmless, status, transports.servers())) {
-                pause(this::attempt);
+                retryAfterPause(() -> attemptWith(tokens.replace(token)));
+            } else if (settings.retries().isAllowed(isHarmless, status, transports.serverCount())) {
+                retryAfterPause(this::attempt);
             } else {
                 end(status, !isHarmless);
             }
         }
 
-        private boolean isOver() {
+        private boolean isPastDeadline() {
             return deadline != null && deadline.isExpired();
         }
 
         void end(Status status, boolean mayBeDone) {
             result.completeExceptionally(
-                    failures.of(mayBeDone ? status : transports.explained(status), mayBeDone));
+                    failures.of(
+                            mayBeDone ? status : transports.withConnectFailure(status), mayBeDone));
         }
 
-        private void pause(Runnable next) {
+        private void retryAfterPause(Runnable next) {
             if (result.isDone()) {
                 return;
             }
-            // The next attempt may run on a thread that must not block.
+            // The shortcut blocks its caller, and the next attempt may run on a thread that must
+            // not block.
             transports.leaveShortcut();
-            long nanos = settings.retries().pauseNanos(attempts, transports.servers(), random);
+            long nanos = settings.retries().pauseNanos(attempts, transports.serverCount(), random);
             if (nanos == 0) {
                 next.run();
             } else {
@@ -521,7 +545,7 @@ public final class RpcClient implements AutoCloseable {
         }
     }
 
-    /** Asks for a token. Without authentication on the server, the result is an empty one. */
+    /** Asks for a token. If authentication is off on the server, the result is an empty token. */
     private final class Login extends Unary<AuthenticateRequest, AuthenticateResponse, String> {
         Login(EngineSettings.User user) {
             super(
@@ -533,7 +557,7 @@ public final class RpcClient implements AutoCloseable {
                     OutgoingHeaders.NONE,
                     Deadline.after(settings.loginTimeout().toNanos(), TimeUnit.NANOSECONDS),
                     AuthenticateResponse::getToken,
-                    false);
+                    /* sendsToken= */ false);
         }
 
         @Override

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
  */
 public interface Shortcut extends AutoCloseable {
     /**
-     * How a call has ended.
+     * The end of a call.
      *
+     * @param response null if none has arrived
      * @param wasSent whether a server may have seen the call
      */
     record Outcome<A>(Status status, @Nullable A response, boolean wasSent) {}

@@ -25,12 +25,22 @@ public record TlsFiles(
         @Nullable Path key,
         @Nullable String serverName,
         boolean skipsVerification) {
-    /** Encrypts, and trusts the system's certificate authorities. */
-    public static final TlsFiles NONE = new TlsFiles(null, null, null, null, false);
+    /**
+     * TLS without files: the client has no certificate, and trusts the system's certificate
+     * authorities.
+     */
+    public static final TlsFiles NONE =
+            new TlsFiles(
+                    /* authorities= */ null,
+                    /* certificate= */ null,
+                    /* key= */ null,
+                    /* serverName= */ null,
+                    /* skipsVerification= */ false);
 
     /**
-     * Reads the files, for gRPC. If they change later, new connections use the new ones. Failures
-     * are logged, because streams wait for a connection without a time limit.
+     * Reads the files, for gRPC. If they change later, new connections use the new ones. Failed
+     * handshakes and reloads are logged, because a stream waits for a connection without a time
+     * limit and would never report them.
      *
      * @throws IOException if a file cannot be read
      * @throws GeneralSecurityException if a file has the wrong content

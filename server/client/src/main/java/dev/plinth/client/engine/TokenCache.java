@@ -7,9 +7,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The authentication token sent with every call: none, one supplied by the program, or one that a
- * server issued for a user name and password. Concurrent calls that need a new token share one
- * request.
+ * Holds the authentication token that is sent with every call: none, one supplied by the program,
+ * or one that a server issued for a user name and password. Concurrent calls that need a new token
+ * share one request.
  */
 final class TokenCache {
     /** Supplies new tokens. The empty string stands for no token. */
@@ -21,9 +21,11 @@ final class TokenCache {
     static final Source NOBODY = () -> CompletableFuture.completedFuture("");
 
     private final Source source;
+
+    /** The token for calls, which may still be on its way; null if one must be fetched. */
     private @Nullable CompletableFuture<String> latest;
 
-    /** Replaces {@link #latest} when it arrives. */
+    /** The token that {@link #fresh} is fetching. It replaces {@link #latest} when it arrives. */
     private @Nullable CompletableFuture<String> next;
 
     TokenCache(Source source) {
@@ -33,7 +35,8 @@ final class TokenCache {
     /**
      * Gets tokens from the program.
      *
-     * @param tasks runs the program's code, which may block, while callers may hold locks
+     * @param tasks runs the program's code. That code may block, and the thread that asks for a
+     *     token may hold locks
      */
     static Source supplied(Supplier<String> program, Executor tasks) {
         return () ->

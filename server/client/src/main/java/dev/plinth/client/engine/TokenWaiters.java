@@ -16,7 +16,10 @@ final class TokenWaiters {
     /** A call stays here until it has been sent, so that later ones line up behind it. */
     private final Queue<Waiter> waiters = new ArrayDeque<>();
 
+    /** Whether {@link #waiters} is empty, for reading without the lock. */
     private volatile boolean isEmpty = true;
+
+    /** Whether a thread is sending the waiting calls. */
     private boolean isDraining;
 
     /** Runs {@code proceed} once the token is done and all earlier calls have proceeded. */
@@ -33,7 +36,9 @@ final class TokenWaiters {
     }
 
     private void drain() {
-        for (Waiter next = next(false); next != null; next = next(true)) {
+        for (Waiter next = next(/* isDrainer= */ false);
+                next != null;
+                next = next(/* isDrainer= */ true)) {
             next.proceed().run();
         }
     }

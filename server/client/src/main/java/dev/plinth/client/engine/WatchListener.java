@@ -18,15 +18,16 @@ public interface WatchListener {
      *
      * @param response the server's response. Use its header, but not its events: some may have been
      *     delivered before, and the last revision may be incomplete
-     * @param events the new changes; at least one, and all changes of each revision
+     * @param events the new changes; there is at least one, and each revision is complete
      * @return false if there is no room for the changes; the watch then pauses, and delivers them
-     *     again after {@link WatchMultiplexer#caughtUp}
+     *     again after {@link WatchMultiplexer#resumeIfRoom}
      */
     boolean changed(WatchResponse response, List<Event> events);
 
     /**
-     * All changes up to the header's revision have been delivered. Only called if the watch's
-     * request asks for such reports, and after {@link WatchMultiplexer#requestProgress}.
+     * All changes up to the header's revision have been delivered. This is called periodically if
+     * the watch's request asks for such reports, and in response to {@link
+     * WatchMultiplexer#requestProgress}.
      */
     void progressed(WatchResponse response);
 

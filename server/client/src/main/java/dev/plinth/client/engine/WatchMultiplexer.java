@@ -35,18 +35,19 @@ import org.jspecify.annotations.Nullable;
  * <p>The lock of this object guards all fields.
  */
 public final class WatchMultiplexer {
+    // The pause before a stream is reopened. It grows by a quarter with each attempt.
     private static final long PAUSE_FIRST_NANOS = 1_000_000;
     private static final long PAUSE_MAX_NANOS = 100_000_000;
 
     /**
      * How many watches of a stream get progress notifications that their programs did not ask for,
-     * so that their positions advance. etcd drops notifications if a stream has more than 128 at a
-     * time, which would harm the watches that did ask.
+     * so that a watch on a quiet key can resume at a recent revision. etcd drops notifications if a
+     * stream has more than 128 of them at a time, which would harm the watches that did ask.
      */
-    private static final int REPORTED_MAX = 64;
+    private static final int EXTRA_PROGRESS_WATCHES_MAX = 64;
 
     /** How many new tokens to try in a row before the watches fail. */
-    private static final int TOKENS_MAX = 3;
+    private static final int TOKEN_RETRIES_MAX = 3;
 
     private final RpcClient rpc;
     private final OutgoingHeaders headers;
@@ -62,14 +63,14 @@ public final class WatchMultiplexer {
     private @Nullable ResumableWatch creating;
     private @Nullable Stream stream;
     private boolean isOpening;
-    private @Nullable Throwable closed;
+    private @Nullable Throwable closeReason;
     private long lastId;
 
     /** Progress requests on the current stream that have no response yet. */
-    private int pendingProgress;
+    private int pendingProgressRequests;
 
     /** How many of these requests were sent before the watch that is being created. */
-    private int olderProgress;
+    private int olderProgressRequests;
 
     /** Whether progress was requested while there was no stream. */
     private boolean wantsProgress;
@@ -121,8 +122,11 @@ public final class WatchMultiplexer {
         proceed();
     }
 
-    /** Resumes a parked watch if its listener has room again. */
-    public void caughtUp(ResumableWatch watch) {
+    /**
+     * Resumes a watch that was parked because its listener had no room for changes, if there is
+     * room now.
+     */
+    public void resumeIfRoom(ResumableWatch watch) {
         if (!watch.listener().hasRoom()) {
             return;
         }
@@ -140,7 +144,7 @@ public final class WatchMultiplexer {
         Stream open = stream;
         wantsProgress = open == null && !waiting.isEmpty();
         if (open != null) {
-            pendingProgress++;
+            pendingProgressRequests++;
             open.send(
                     WatchRequest.newBuilder()
                             .setProgressRequest(WatchProgressRequest.getDefaultInstance()));
@@ -149,7 +153,7 @@ public final class WatchMultiplexer {
 
     /** Ends all watches with this reason. Watches that start later end immediately. */
     public synchronized void close(Throwable why) {
-        closed = why;
+        closeReason = why;
         endAll(why);
     }
 
@@ -168,8 +172,8 @@ public final class WatchMultiplexer {
      * Creates the next watch. Opens the stream if there is none, and ends it if no watch is left.
      */
     private void proceed() {
-        if (closed != null) {
-            endAll(closed);
+        if (closeReason != null) {
+            endAll(closeReason);
             return;
         }
         if (isOpening || creating != null) {
@@ -186,11 +190,14 @@ public final class WatchMultiplexer {
         } else {
             waiting.remove();
             creating = next;
-            olderProgress = pendingProgress;
+            olderProgressRequests = pendingProgressRequests;
             WatchRequest.Builder create =
                     WatchRequest.newBuilder()
                             .setCreateRequest(
-                                    next.creation(++lastId, watches.size() < REPORTED_MAX));
+                                    next.startCreating(
+                                            ++lastId,
+                                            /* reportsProgress= */ watches.size()
+                                                    < EXTRA_PROGRESS_WATCHES_MAX));
             watches.put(next.id(), next);
             open.send(create);
         }
@@ -203,7 +210,7 @@ public final class WatchMultiplexer {
 
     private synchronized void opened(@Nullable String token, @Nullable Throwable failure) {
         isOpening = false;
-        if (closed != null) {
+        if (closeReason != null) {
             return;
         }
         if (token != null) {
@@ -256,7 +263,7 @@ public final class WatchMultiplexer {
         stream = null;
         old.cancel();
         creating = null;
-        pendingProgress = 0;
+        pendingProgressRequests = 0;
         List<ResumableWatch> lost = new ArrayList<>(watches.values());
         watches.clear();
         lost.sort(Comparator.comparingLong(ResumableWatch::id).reversed());
@@ -279,8 +286,8 @@ public final class WatchMultiplexer {
             cancelled(from, response);
         } else if (response.getWatchId() < 0) {
             // The response to a progress request concerns all watches.
-            pendingProgress = Math.max(0, pendingProgress - 1);
-            olderProgress = Math.max(0, olderProgress - 1);
+            pendingProgressRequests = Math.max(0, pendingProgressRequests - 1);
+            olderProgressRequests = Math.max(0, olderProgressRequests - 1);
             for (ResumableWatch watch : watches.values()) {
                 if (watch.stage() == ResumableWatch.Stage.ACTIVE) {
                     watch.progressOfAll(response);
@@ -298,8 +305,8 @@ public final class WatchMultiplexer {
             return;
         }
         if (!response.getCanceled() && response.getWatchId() != watch.id()) {
-            // etcd's proxy ignores the requested id. It counts from 0, so its ids are always lower
-            // than ours and do not collide.
+            // etcd's gRPC proxy ignores the requested id. It counts from 0 and we count from 1, so
+            // its id cannot be one that we request later.
             watches.remove(watch.id());
             watch.renumber(response.getWatchId());
             watches.put(watch.id(), watch);
@@ -310,7 +317,7 @@ public final class WatchMultiplexer {
             cancelOnServer(watch);
         } else {
             tokensRefused = 0;
-            watch.created(response, olderProgress);
+            watch.created(response, olderProgressRequests);
         }
         proceed();
     }
@@ -330,13 +337,13 @@ public final class WatchMultiplexer {
      */
     private void refused(Stream from, ResumableWatch watch, WatchResponse response) {
         String reason = GoStatus.description(response.getCancelReason());
-        if (rpc.mayTryOtherToken(reason) && tokensRefused < TOKENS_MAX) {
+        if (rpc.mayTryOtherToken(reason) && tokensRefused < TOKEN_RETRIES_MAX) {
             tokensRefused++;
             drop(from);
         } else {
             if (response.getCompactRevision() != 0) {
-                // The server keeps such a watch, and would not respond to progress requests any
-                // more.
+                // The server keeps a watch whose revision was compacted, and would not respond to
+                // progress requests until it is cancelled.
                 cancelOnServer(watch);
             }
             watches.remove(watch.id());
@@ -354,12 +361,12 @@ public final class WatchMultiplexer {
         }
         if (response.getEventsCount() == 0) {
             watch.progress(response);
-        } else if (!watch.events(response)) {
+        } else if (!watch.deliver(response)) {
             cancelOnServer(watch);
             watch.park();
             // The reader may have caught up just before the watch was parked, and would not
             // check again.
-            executor.execute(() -> caughtUp(watch));
+            executor.execute(() -> resumeIfRoom(watch));
         }
     }
 
@@ -383,7 +390,7 @@ public final class WatchMultiplexer {
             return false;
         }
         if (rpc.mayTryOtherToken(status.getDescription())) {
-            return tokensRefused++ < TOKENS_MAX;
+            return tokensRefused++ < TOKEN_RETRIES_MAX;
         }
         return canReopen.test(status);
     }
@@ -405,7 +412,7 @@ public final class WatchMultiplexer {
         }
 
         void cancel() {
-            call.cancel("the stream is no longer needed", null);
+            call.cancel("the stream is no longer needed", /* cause= */ null);
         }
 
         @Override

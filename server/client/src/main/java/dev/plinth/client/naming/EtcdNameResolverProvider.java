@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Lets grpc-java channels find services by {@code etcd:///SERVICE} and follow their instances as
  * they come and go. Register it with {@code NameResolverRegistry.getDefaultRegistry().register(new
- * EtcdNameResolverProvider(client))}. The client must stay open as long as the channels.
+ * EtcdNameResolverProvider(client))}. The client must stay open as long as the channels are.
  */
 public final class EtcdNameResolverProvider extends NameResolverProvider {
     private static final String SCHEME = "etcd";
@@ -86,44 +86,44 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
         }
 
         @Override
-        public void start(Listener2 told) {
-            Instances found = new Instances(told);
-            listener = told;
+        public void start(Listener2 channelListener) {
+            Instances found = new Instances(channelListener);
+            listener = channelListener;
             instances = found;
             follower =
                     Thread.ofVirtual()
                             .name("plinth-client-resolver")
-                            .start(() -> follow(told, found));
+                            .start(() -> follow(channelListener, found));
         }
 
         /**
-         * Resolves the host names again, because their addresses may have changed, or starts again
-         * after an error. The channel calls this when it loses a connection, and some time after
-         * each error.
+         * Resolves the host names again, because their addresses may have changed, or starts
+         * following the instances again if an error has ended that. The channel calls this when it
+         * loses a connection, and some time after each error.
          */
         @Override
         public void refresh() {
-            Listener2 told = listener;
+            Listener2 channelListener = listener;
             Thread last = follower;
             Instances found = instances;
-            if (told == null || last == null || found == null) {
+            if (channelListener == null || last == null || found == null) {
                 return;
             }
             if (last.isAlive()) {
-                // Name lookups may block, which the channel's thread must not.
+                // Name lookups may block, and the channel's thread must not block.
                 Thread.ofVirtual().name("plinth-client-lookup").start(found::refresh);
             } else {
-                start(told);
+                start(channelListener);
             }
         }
 
-        private void follow(Listener2 told, Instances found) {
+        private void follow(Listener2 channelListener, Instances found) {
             try {
                 Mirror.follow(client, directory.keys(), found);
             } catch (EtcdException.Cancelled _) {
                 // The resolver was shut down, or the client was closed.
             } catch (EtcdException e) {
-                told.onError(
+                channelListener.onError(
                         Status.UNAVAILABLE
                                 .withDescription("etcd:///" + service + ": " + e.getMessage())
                                 .withCause(e));
@@ -144,7 +144,9 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
         private final NameResolver.Listener2 listener;
         private final Map<Bytes, String> addresses = new TreeMap<>();
 
-        /** Whether the addresses are complete, which they are not while they are listed. */
+        /**
+         * False while {@link Mirror} is still listing the keys, so that addresses may be missing.
+         */
         private boolean isComplete;
 
         Instances(NameResolver.Listener2 listener) {
@@ -159,7 +161,7 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
 
         @Override
         public synchronized void item(KeyValue item) {
-            Optional<String> address = ServiceDirectory.address(item.value());
+            Optional<String> address = ServiceDirectory.parseAddress(item.value());
             if (address.isPresent()) {
                 addresses.put(item.key(), address.get());
             } else {
@@ -170,7 +172,7 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
         @Override
         public synchronized void complete(long revision) {
             isComplete = true;
-            tell();
+            publishAddresses();
         }
 
         @Override
@@ -179,17 +181,17 @@ public final class EtcdNameResolverProvider extends NameResolverProvider {
                 case WatchItem.Put put -> item(put.now());
                 case WatchItem.Delete delete -> addresses.remove(delete.key());
             }
-            tell();
+            publishAddresses();
         }
 
         /** Resolves the host names again. */
         synchronized void refresh() {
             if (isComplete) {
-                tell();
+                publishAddresses();
             }
         }
 
-        private void tell() {
+        private void publishAddresses() {
             List<EquivalentAddressGroup> groups = new ArrayList<>();
             for (String address : addresses.values()) {
                 socketAddress(address)

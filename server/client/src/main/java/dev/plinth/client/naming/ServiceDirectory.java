@@ -43,6 +43,7 @@ public final class ServiceDirectory {
      */
     public void add(String name, String address, long lease) {
         JsonObject entry = new JsonObject();
+        // In the format of etcd's Go client, the operation 0 adds an instance.
         entry.addProperty("Op", 0);
         entry.addProperty(ADDRESS, address);
         entry.add("Metadata", JsonNull.INSTANCE);
@@ -59,7 +60,7 @@ public final class ServiceDirectory {
     public SortedMap<String, String> list() {
         SortedMap<String, String> found = new TreeMap<>();
         for (KeyValue item : client.kv().range(Range.of(keys())).items()) {
-            address(item.value()).ifPresent(address -> found.put(name(item.key()), address));
+            parseAddress(item.value()).ifPresent(address -> found.put(name(item.key()), address));
         }
         return found;
     }
@@ -72,8 +73,11 @@ public final class ServiceDirectory {
         return new String(key.from(prefix.size()).toByteArray(), StandardCharsets.UTF_8);
     }
 
-    /** Parses the address of an entry. Any program may have written the entry. */
-    static Optional<String> address(Bytes entry) {
+    /**
+     * Parses the address of an entry. Returns empty if the entry is malformed, which it may be
+     * because any program can write it.
+     */
+    static Optional<String> parseAddress(Bytes entry) {
         try {
             JsonElement parsed = JsonParser.parseString(entry.utf8());
             JsonElement address =

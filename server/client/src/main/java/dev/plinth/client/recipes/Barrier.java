@@ -29,7 +29,7 @@ public final class Barrier {
     /**
      * Closes the barrier.
      *
-     * @return whether it was open
+     * @return true if this call has closed it, false if it was closed already
      */
     public boolean hold() {
         return client.kv()
@@ -53,8 +53,8 @@ public final class Barrier {
             if (now.items().isEmpty()) {
                 return;
             }
-            WatchSpec gone = WatchSpec.key(key).from(now.header().revision() + 1).deletesOnly();
-            try (WatchCursor watch = client.watches().open(gone)) {
+            WatchSpec deletion = WatchSpec.key(key).from(now.header().revision() + 1).deletesOnly();
+            try (WatchCursor watch = client.watches().open(deletion)) {
                 while (true) {
                     if (watch.next() instanceof WatchSignal.Batch) {
                         return;

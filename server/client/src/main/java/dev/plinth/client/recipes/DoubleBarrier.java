@@ -17,9 +17,16 @@ import java.util.function.Predicate;
  */
 public final class DoubleBarrier {
     private final Session session;
+
+    /** The prefix of the keys of the sessions that have entered. */
     private final Bytes members;
+
+    /** The key that the last session to enter writes, which lets the others go on. */
     private final Bytes ready;
+
+    /** This session's key below {@link #members}. */
     private final Bytes own;
+
     private final int count;
 
     /**
@@ -45,8 +52,9 @@ public final class DoubleBarrier {
      */
     public void enter() {
         var _ = session.client().kv().put(Put.of(own, Bytes.EMPTY).lease(session.lease()));
-        // After a failed attempt, the session may have entered before.
-        long entered =
+        // Use the key's create revision, and not that of this put, because an earlier call that
+        // failed may have created the key.
+        long enteredRevision =
                 session.client()
                         .kv()
                         .range(Range.key(own))
@@ -57,11 +65,15 @@ public final class DoubleBarrier {
         if (all.count() >= count) {
             var _ = session.client().kv().put(Put.of(ready, Bytes.EMPTY));
         } else {
-            // An older key is left over from sessions that crashed before they could leave.
+            // Wait for a write of the ready key after this session entered. An older ready key is
+            // left over from sessions that crashed before they could leave.
             awaitKeys(
                     ready,
                     Range.key(ready),
-                    found -> found.first().filter(key -> key.modRevision() > entered).isPresent());
+                    found ->
+                            found.first()
+                                    .filter(key -> key.modRevision() > enteredRevision)
+                                    .isPresent());
         }
     }
 
@@ -76,7 +88,10 @@ public final class DoubleBarrier {
         var _ = session.client().kv().delete(ready);
     }
 
-    /** Reads keys with a prefix after each change, until they meet a condition. */
+    /**
+     * Reads {@code keys}, and reads them again after each change below {@code prefix}, until they
+     * meet the condition.
+     */
     private void awaitKeys(Bytes prefix, Range keys, Predicate<RangeResult> condition) {
         while (true) {
             RangeResult found = session.client().kv().range(keys);

@@ -24,8 +24,8 @@ public final class Election {
     }
 
     /**
-     * Waits until this session leads. If it already leads or waits, this call only changes its
-     * value, and closing any of the results resigns.
+     * Waits until this session leads. If the session already leads or waits, it keeps its place and
+     * only changes its value. Closing any {@link Leadership} that such calls return then resigns.
      *
      * @param value the value that others see for this leader
      * @throws SessionLostException if the session is lost while it waits
@@ -33,7 +33,9 @@ public final class Election {
      */
     public Leadership campaign(Bytes value) {
         return new Leadership(
-                SessionQueue.acquire(session, name, value, null).orElseThrow().asLeadership());
+                SessionQueue.acquire(session, name, value, /* deadlineNanos= */ null)
+                        .orElseThrow()
+                        .asLeadership());
     }
 
     /** Returns the leader's key and value, if there is a leader. */
@@ -45,14 +47,14 @@ public final class Election {
         return session.client().kv().range(oldest).first();
     }
 
-    /** Observes the leaders, one after the other. */
+    /** Returns a cursor that delivers the current leader and each later one. */
     public LeaderCursor observe() {
         return new LeaderCursor(
                 session.client().watches().listAndWatch(KeyRange.prefix(name.concat("/"))));
     }
 
     /** The leadership of this session. It lasts until it is closed or the session is lost. */
-    @SuppressWarnings("ClassCanBeStatic") // A modifier is part of the released API.
+    @SuppressWarnings("ClassCanBeStatic") // Adding static would change the released API.
     public final class Leadership implements AutoCloseable {
         private final SessionQueue queue;
 
@@ -83,7 +85,7 @@ public final class Election {
 
         /** A transaction condition that holds only while this session leads. */
         public Cmp stillLeads() {
-            return queue.stillThere();
+            return queue.stillInQueue();
         }
 
         /** Resigns, even if the thread is interrupted. */

@@ -4,8 +4,8 @@ package dev.plinth.client.recipes;
 public enum Isolation {
     /**
      * All reads see one revision. The transaction is retried if a key that it read or wrote has
-     * changed since. Like etcd's client, it does not notice if a key that it only wrote was
-     * deleted.
+     * changed since. As with etcd's Go client, the deletion of a key that the transaction wrote but
+     * did not read goes unnoticed.
      */
     SERIALIZABLE_SNAPSHOT,
     /**
@@ -18,6 +18,6 @@ public enum Isolation {
      * since.
      */
     REPEATABLE_READS,
-    /** Each key is read only once. Nothing is checked. */
+    /** Each key is read only once. The transaction is never retried, whatever has changed since. */
     READ_COMMITTED
 }

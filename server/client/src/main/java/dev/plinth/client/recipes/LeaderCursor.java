@@ -14,17 +14,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Delivers the current leader of an election, then every new leader or new value of the same
- * leader. A thread reads it by blocking. One thread at a time may read; any thread may call {@link
- * #close}.
+ * leader. {@link #next} blocks until there is one. One thread at a time may read; any thread may
+ * call {@link #close}.
  */
 public final class LeaderCursor implements AutoCloseable {
     private final ListCursor contenders;
 
     /** The keys of all contenders. The oldest one belongs to the leader. */
-    private final Map<Bytes, KeyValue> standing = new HashMap<>();
+    private final Map<Bytes, KeyValue> contenderKeys = new HashMap<>();
 
     /** The leader that was delivered last. */
-    private @Nullable KeyValue told;
+    private @Nullable KeyValue lastDelivered;
 
     /** Whether all pages of the list of contenders have arrived. */
     private boolean isComplete;
@@ -46,9 +46,9 @@ public final class LeaderCursor implements AutoCloseable {
         while (true) {
             read(contenders.next());
             Optional<KeyValue> leader = isComplete ? leader() : Optional.empty();
-            if (leader.isPresent() && !leader.get().equals(told)) {
-                told = leader.get();
-                return told;
+            if (leader.isPresent() && !leader.get().equals(lastDelivered)) {
+                lastDelivered = leader.get();
+                return lastDelivered;
             }
         }
     }
@@ -57,9 +57,9 @@ public final class LeaderCursor implements AutoCloseable {
         switch (signal) {
             case ListSignal.Items list -> {
                 if (list.isFirst()) {
-                    standing.clear();
+                    contenderKeys.clear();
                 }
-                list.items().forEach(item -> standing.put(item.key(), item));
+                list.items().forEach(item -> contenderKeys.put(item.key(), item));
                 isComplete = list.isLast();
             }
             case ListSignal.Changes(var _, var changes) -> changes.forEach(this::read);
@@ -69,13 +69,14 @@ public final class LeaderCursor implements AutoCloseable {
 
     private void read(WatchItem change) {
         switch (change) {
-            case WatchItem.Put put -> standing.put(put.key(), put.now());
-            case WatchItem.Delete delete -> standing.remove(delete.key());
+            case WatchItem.Put put -> contenderKeys.put(put.key(), put.now());
+            case WatchItem.Delete delete -> contenderKeys.remove(delete.key());
         }
     }
 
     private Optional<KeyValue> leader() {
-        return standing.values().stream().min(Comparator.comparingLong(KeyValue::createRevision));
+        return contenderKeys.values().stream()
+                .min(Comparator.comparingLong(KeyValue::createRevision));
     }
 
     /** Ends the cursor and wakes a waiting reader. */

@@ -37,7 +37,7 @@ public final class Mirror {
      * Copies until the thread is interrupted or the client is closed.
      *
      * @throws EtcdException always: {@link EtcdException.Cancelled} after an interrupt or a close,
-     *     another one if the keys cannot be read
+     *     and another subclass if the keys cannot be read
      */
     public static void follow(PlinthClient source, KeyRange keys, Sink sink) {
         try (ListCursor cursor = source.watches().listAndWatch(keys)) {

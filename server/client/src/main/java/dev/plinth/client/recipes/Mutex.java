@@ -29,7 +29,7 @@ public final class Mutex {
      *     session then leaves the queue, unless another of its threads waits or holds the lock
      */
     public Held lock() {
-        return acquire(null).orElseThrow();
+        return acquire(/* deadlineNanos= */ null).orElseThrow();
     }
 
     /** Takes the lock if it is free. */
@@ -37,17 +37,18 @@ public final class Mutex {
         return tryLock(Duration.ZERO);
     }
 
-    /** Waits a limited time for the lock. */
-    public Optional<Held> tryLock(Duration most) {
-        return acquire(System.nanoTime() + most.toNanos());
+    /** Waits a limited time for the lock. Returns empty if the time has run out. */
+    public Optional<Held> tryLock(Duration timeout) {
+        return acquire(System.nanoTime() + timeout.toNanos());
     }
 
     private Optional<Held> acquire(@Nullable Long deadlineNanos) {
-        return SessionQueue.acquire(session, name, null, deadlineNanos).map(Held::new);
+        return SessionQueue.acquire(session, name, /* proposal= */ null, deadlineNanos)
+                .map(Held::new);
     }
 
     /** The held lock. It lasts until it is closed or the session is lost. */
-    @SuppressWarnings("ClassCanBeStatic") // A modifier is part of the released API.
+    @SuppressWarnings("ClassCanBeStatic") // Adding static would change the released API.
     public final class Held implements AutoCloseable {
         private final SessionQueue queue;
 
@@ -72,7 +73,7 @@ public final class Mutex {
 
         /** A transaction condition that holds only while the lock is held. */
         public Cmp stillHeld() {
-            return queue.stillThere();
+            return queue.stillInQueue();
         }
 
         /** The key that represents this hold on the lock. */

@@ -21,18 +21,23 @@ final class QueueKeyRefCounts {
 
         private int users;
 
-        /** The key with the newest create revision that a user has seen. */
+        /**
+         * The key and its create revision. If the key was created several times, this is the newest
+         * one that a user has seen.
+         */
         @Nullable Place place;
 
         /**
-         * The value of a request to enter the queue whose outcome is unknown, so that the key may
-         * exist although no user knows it; null if there is no such request.
+         * The value that a user has tried to write to the key, if the outcome of that write is
+         * unknown; otherwise null. The key may then exist although no user knows its {@link
+         * #place}.
          */
         @Nullable Bytes uncertainValue;
 
         /** The one user that holds the leadership, however many campaigns the session has won. */
         @Nullable SessionQueue leadership;
 
+        /** Changes the number of users, and returns the new number. A change of 0 only reads it. */
         private synchronized int addUsers(int change) {
             users += change;
             return users;
@@ -51,6 +56,7 @@ final class QueueKeyRefCounts {
                             int _ = used.addUsers(1);
                             return used;
                         });
+        // The lock is only taken to wait for a deletion in progress.
         shared.leaving.lock();
         try {
             return shared;
@@ -59,12 +65,12 @@ final class QueueKeyRefCounts {
         }
     }
 
-    /** Removes a user. Runs {@code leave} first if it is the last one. */
-    void quit(Bytes name, Shared shared, Runnable leave) {
+    /** Removes a user. If it is the last one, runs {@code deleteKey} first. */
+    void quit(Bytes name, Shared shared, Runnable deleteKey) {
         shared.leaving.lock();
         try {
             if (shared.addUsers(0) == 1) {
-                leave.run();
+                deleteKey.run();
             }
         } finally {
             byName.compute(name, (_, _) -> shared.addUsers(-1) == 0 ? null : shared);

@@ -25,10 +25,10 @@ public final class Session implements AutoCloseable {
     private final Lease lease;
     private final KeepAlive alive;
 
-    /** Watches of threads that wait for their turn. They end with the session. */
+    /** The watches of threads that wait for a lock or an election. They end with the session. */
     private final Set<WatchCursor> waiting = ConcurrentHashMap.newKeySet();
 
-    private final QueueKeyRefCounts places = new QueueKeyRefCounts();
+    private final QueueKeyRefCounts queueKeys = new QueueKeyRefCounts();
 
     private Session(PlinthClient client, Lease lease) {
         this.client = client;
@@ -69,14 +69,16 @@ public final class Session implements AutoCloseable {
     }
 
     /**
-     * Completes when the session is lost or closed. {@link KeepAlive#lost} describes on which
-     * threads dependent stages run.
+     * Returns a future that completes when the session is lost or closed. {@link KeepAlive#lost}
+     * describes on which threads dependent stages run.
      */
     public CompletableFuture<LossReason> lost() {
         return alive.lost();
     }
 
-    /** Opens a watch that ends when the session is lost. Pass it to {@link #end} after use. */
+    /**
+     * Opens a watch that ends when the session is lost. Pass it to {@link #closeWatch} after use.
+     */
     WatchCursor watch(WatchSpec spec) {
         WatchCursor watch = client.watches().open(spec);
         waiting.add(watch);
@@ -86,11 +88,11 @@ public final class Session implements AutoCloseable {
         return watch;
     }
 
-    QueueKeyRefCounts places() {
-        return places;
+    QueueKeyRefCounts queueKeys() {
+        return queueKeys;
     }
 
-    void end(WatchCursor watch) {
+    void closeWatch(WatchCursor watch) {
         waiting.remove(watch);
         watch.close();
     }
@@ -112,7 +114,7 @@ public final class Session implements AutoCloseable {
 
     /**
      * Ends the session and everything that belongs to it, immediately if a server can be reached.
-     * Also on an interrupted thread.
+     * This also works on an interrupted thread.
      */
     @Override
     public void close() {

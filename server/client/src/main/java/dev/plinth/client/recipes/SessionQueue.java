@@ -32,9 +32,10 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     private final RawKv.Access kv;
     private final ContenderQueue<RuntimeException> queue;
 
-    /** Compared with {@link System#nanoTime}; null for no deadline. */
+    /** When to stop waiting, as a value of {@link System#nanoTime}; null for no deadline. */
     private final @Nullable Long deadlineNanos;
 
+    /** Whether the deadline has passed during a wait. */
     private boolean hasGivenUp;
 
     private final QueueKeyRefCounts.Shared shared;
@@ -48,8 +49,8 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         this.name = name;
         this.deadlineNanos = deadlineNanos;
         this.kv = new RawKv.Access(session.client().kv());
-        this.queue = new ContenderQueue<>(kv.namespace().concat(raw(name)), this);
-        this.shared = session.places().join(name);
+        this.queue = new ContenderQueue<>(kv.namespace().concat(toByteString(name)), this);
+        this.shared = session.queueKeys().join(name);
     }
 
     /**
@@ -61,29 +62,30 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
      */
     static Optional<SessionQueue> acquire(
             Session session, Bytes name, @Nullable Bytes proposal, @Nullable Long deadlineNanos) {
-        SessionQueue use = new SessionQueue(session, name, deadlineNanos);
+        SessionQueue attempt = new SessionQueue(session, name, deadlineNanos);
         try {
-            Entry entry = use.enter(proposal == null ? Bytes.EMPTY : proposal);
+            Entry entry = attempt.enter(proposal == null ? Bytes.EMPTY : proposal);
             if (proposal != null && !entry.response().getSucceeded()) {
-                // This also works while the session waits: it only requires that its key exists.
-                use.proclaim(proposal);
+                // The key existed already and has kept its old value, so set the new one.
+                // proclaim() only needs the key to exist, not the session to lead.
+                attempt.proclaim(proposal);
             }
-            if (entry.isFirst() || use.awaitTurn()) {
-                return Optional.of(use);
+            if (entry.isFirst() || attempt.awaitTurn()) {
+                return Optional.of(attempt);
             }
         } catch (RuntimeException e) {
             try {
-                use.quit(session.isAlive());
+                attempt.quit(/* deletesKey= */ session.isAlive());
             } catch (EtcdException second) {
                 e.addSuppressed(second);
             }
             throw e;
         }
-        use.release();
+        attempt.release();
         return Optional.empty();
     }
 
-    private static ByteString raw(Bytes bytes) {
+    private static ByteString toByteString(Bytes bytes) {
         return ByteString.copyFrom(bytes.toByteArray());
     }
 
@@ -94,9 +96,9 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     /** Joins the queue. A session that is already in it keeps its place. */
     private Entry enter(Bytes value) {
         try {
-            Entry entry = queue.enter(session.lease(), raw(value));
+            Entry entry = queue.enter(session.lease(), toByteString(value));
             place = entry.place();
-            share(shared, entry.place());
+            publishPlace(shared, entry.place());
             return entry;
         } catch (EtcdException.Cancelled | EtcdException.OutcomeUnknown e) {
             synchronized (shared) {
@@ -106,10 +108,11 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         }
     }
 
-    private static void share(QueueKeyRefCounts.Shared with, Place seen) {
-        synchronized (with) {
-            if (with.place == null || with.place.createRevision() < seen.createRevision()) {
-                with.place = seen;
+    /** Tells the session's other attempts about a place, unless they know a newer one. */
+    private static void publishPlace(QueueKeyRefCounts.Shared state, Place seen) {
+        synchronized (state) {
+            if (state.place == null || state.place.createRevision() < seen.createRevision()) {
+                state.place = seen;
             }
         }
     }
@@ -120,7 +123,8 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
 
     /** Changes the session's value. */
     void proclaim(Bytes value) {
-        if (!isOpen.get() || !queue.proclaim(place(), session.lease(), raw(value)).getSucceeded()) {
+        if (!isOpen.get()
+                || !queue.proclaim(place(), session.lease(), toByteString(value)).getSucceeded()) {
             throw new IllegalStateException("election: not leader");
         }
     }
@@ -133,6 +137,7 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
             return false;
         }
         try {
+            // Null means that the deadline has passed, or that the key is gone with the lease.
             if (queue.awaitTurn(place()) == null && !hasGivenUp) {
                 throw new SessionLostException();
             }
@@ -180,13 +185,14 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
             // The deletion may already have happened; the queue is read again.
             return true;
         } finally {
-            session.end(watch);
+            session.closeWatch(watch);
         }
     }
 
     /**
-     * Returns the one attempt that stands for the session's leadership, and releases any other. A
-     * further campaign only changes the value, so resigning once must be enough.
+     * Returns the one attempt that stands for the session's leadership: an earlier one if that
+     * still holds the same place, otherwise this one. Releases the other. A further campaign only
+     * changes the value, so resigning once must be enough.
      */
     SessionQueue asLeadership() {
         SessionQueue kept = this;
@@ -215,25 +221,27 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
      * repeats the deletion, which may have failed.
      */
     void release() {
-        quit(true);
+        quit(/* deletesKey= */ true);
     }
 
-    private void quit(boolean deletes) {
+    private void quit(boolean deletesKey) {
+        // A repeated call has given up its share of the key already, so it takes a new one.
         QueueKeyRefCounts.Shared joined =
-                isOpen.getAndSet(false) ? shared : session.places().join(name);
+                isOpen.getAndSet(false) ? shared : session.queueKeys().join(name);
         Place own = place;
         if (own != null) {
-            share(joined, own);
+            publishPlace(joined, own);
         }
         // An interrupt must not prevent the deletion, because other sessions would wait until the
         // session ends.
-        session.places()
+        session.queueKeys()
                 .quit(
                         name,
                         joined,
-                        deletes ? () -> Uninterrupted.run(() -> leave(joined)) : () -> {});
+                        deletesKey ? () -> Uninterrupted.run(() -> leave(joined)) : () -> {});
     }
 
+    /** Deletes the session's key from the queue. */
     private void leave(QueueKeyRefCounts.Shared joined) {
         Place known;
         Bytes uncertainValue;
@@ -244,7 +252,7 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
         if (uncertainValue != null) {
             // Find the key with a write, which is ordered after the request whose outcome is
             // unknown. A read could overtake that request.
-            known = queue.enter(session.lease(), raw(uncertainValue)).place();
+            known = queue.enter(session.lease(), toByteString(uncertainValue)).place();
         }
         if (known != null) {
             var _ = queue.leave(known);
@@ -255,7 +263,7 @@ final class SessionQueue implements ContenderQueue.Store<RuntimeException> {
     }
 
     /** A transaction condition that holds while the session keeps this place in the queue. */
-    Cmp stillThere() {
+    Cmp stillInQueue() {
         return Cmp.createRevision(key()).is(place().createRevision());
     }
 }

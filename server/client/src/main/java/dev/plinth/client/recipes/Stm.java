@@ -53,7 +53,7 @@ public final class Stm {
             if (done.succeeded()) {
                 return result;
             }
-            known = tx.refreshed(done);
+            known = tx.prefetchedFrom(done);
             revision = known.isEmpty() ? 0 : done.header().revision();
         }
     }
@@ -63,11 +63,11 @@ public final class Stm {
         return isolation == Isolation.SERIALIZABLE_SNAPSHOT || isolation == Isolation.SERIALIZABLE;
     }
 
-    /** The function's view of the store. For one thread. */
+    /** The function's view of the store. Use it from one thread only. */
     public final class Tx {
         /**
-         * Items that the previous run read, in their newest state. Used when the function reads
-         * them again.
+         * The keys that the previous run of the function read, as they were when its commit failed.
+         * They save a call if the function reads them again.
          */
         private final Map<Bytes, Optional<KeyValue>> prefetched;
 
@@ -122,7 +122,7 @@ public final class Stm {
             if (!readsOneRevision()) {
                 return client.kv().range(range.serializable()).first();
             }
-            // A linearizable read: a member that has fallen behind and responds from its own state
+            // This read is linearizable. With a serializable one, a member that has fallen behind
             // would reject a revision that it does not have yet.
             RangeResult result = client.kv().range(range.at(revision));
             if (revision == 0) {
@@ -131,7 +131,10 @@ public final class Stm {
             return result.first();
         }
 
-        /** Applies the writes, or reads all keys again if another program has interfered. */
+        /**
+         * Applies the writes, unless another program has interfered. In that case, if all reads
+         * must see one revision, the result has the current state of the keys that were read.
+         */
         private TxnResult commit() {
             List<Cmp> conditions = new ArrayList<>();
             if (isolation != Isolation.READ_COMMITTED) {
@@ -141,6 +144,7 @@ public final class Stm {
                                         .is(item.map(KeyValue::modRevision).orElse(0L))));
             }
             if (isolation == Isolation.SERIALIZABLE_SNAPSHOT && revision != 0) {
+                // No written key may have changed after the revision of the reads.
                 writes.keySet()
                         .forEach(key ->
                                 conditions.add(Cmp.modRevision(key).isLessThan(revision + 1)));
@@ -148,15 +152,15 @@ public final class Stm {
             List<Op> ops = new ArrayList<>();
             writes.forEach((key, value) ->
                     ops.add(value.isPresent() ? Put.of(key, value.get()) : Delete.key(key)));
-            List<Op> again = new ArrayList<>();
+            List<Op> rereads = new ArrayList<>();
             if (readsOneRevision()) {
-                reads.keySet().forEach(key -> again.add(Range.key(key)));
+                reads.keySet().forEach(key -> rereads.add(Range.key(key)));
             }
-            return client.kv().txn(new Txn(conditions, ops, again));
+            return client.kv().txn(new Txn(conditions, ops, rereads));
         }
 
         /** After a conflict, returns the newest items of the keys read, for the next run. */
-        private Map<Bytes, Optional<KeyValue>> refreshed(TxnResult failed) {
+        private Map<Bytes, Optional<KeyValue>> prefetchedFrom(TxnResult failed) {
             Map<Bytes, Optional<KeyValue>> fresh = new LinkedHashMap<>();
             if (readsOneRevision()) {
                 int index = 0;

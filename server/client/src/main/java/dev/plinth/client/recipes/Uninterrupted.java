@@ -12,9 +12,10 @@ final class Uninterrupted {
     private Uninterrupted() {}
 
     /**
-     * Makes a call, and repeats it if an interrupt cancels it, or if the response is lost, for
-     * example while the leader changes. The server may have carried it out already, so doing it
-     * twice must do no harm. The thread stays interrupted.
+     * Makes a call, and repeats it if an interrupt cancels it. For up to {@link #REPEAT_NANOS_MAX},
+     * also repeats it if the response is lost, for example while the leader changes. The server may
+     * have carried it out already, so doing it twice must do no harm. An interrupted thread is
+     * interrupted again at the end.
      */
     static void run(Runnable call) {
         boolean wasInterrupted = false;

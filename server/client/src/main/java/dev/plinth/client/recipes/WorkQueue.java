@@ -47,7 +47,7 @@ public final class WorkQueue {
 
     /** Adds a value with priority 0. */
     public void add(Bytes value) {
-        add(value, 0);
+        add(value, /* priority= */ 0);
     }
 
     /**
@@ -61,12 +61,12 @@ public final class WorkQueue {
             throw new IllegalArgumentException("0 up to " + PRIORITY_MAX + ", not " + priority);
         }
         Bytes key =
-                ofPriority(String.format(Locale.ROOT, "%05d", priority))
+                priorityPrefix(String.format(Locale.ROOT, "%05d", priority))
                         .concat(UUID.randomUUID().toString());
         var _ = client.kv().put(Put.of(key, value));
     }
 
-    private Bytes ofPriority(String digits) {
+    private Bytes priorityPrefix(String digits) {
         return prefix.concat(digits).concat("/");
     }
 
@@ -77,12 +77,12 @@ public final class WorkQueue {
             if (priority.isEmpty()) {
                 return Optional.empty();
             }
-            Range eldest =
-                    Range.prefix(ofPriority(priority.get()))
+            Range oldest =
+                    Range.prefix(priorityPrefix(priority.get()))
                             .sortBy(SortTarget.CREATE_REVISION, SortOrder.ASCENDING)
                             .limit(1);
-            Optional<KeyValue> next = client.kv().range(eldest).first();
-            if (next.isPresent() && claimed(next.get())) {
+            Optional<KeyValue> next = client.kv().range(oldest).first();
+            if (next.isPresent() && tryClaim(next.get())) {
                 return Optional.of(next.get().value());
             }
         }
@@ -106,12 +106,13 @@ public final class WorkQueue {
             if (own.lookingAt()) {
                 return Optional.of(own.group(1));
             }
+            // Continue with the smallest key after this one.
             from = key.concat("\0");
         }
     }
 
     /** Deletes an item for this taker. Returns false if another taker was faster. */
-    private boolean claimed(KeyValue item) {
+    private boolean tryClaim(KeyValue item) {
         return client.kv()
                 .txn(
                         Txn.when(Cmp.modRevision(item.key()).is(item.modRevision()))
@@ -126,18 +127,20 @@ public final class WorkQueue {
      */
     public Bytes take() {
         while (true) {
+            // Only the revision is needed. The watch starts there, so it misses no value that is
+            // added after poll().
             RangeResult before = client.kv().range(Range.prefix(prefix).countOnly());
             Optional<Bytes> value = poll();
             if (value.isPresent()) {
                 return value.get();
             }
-            awaitOne(before.header().revision() + 1);
+            awaitPut(before.header().revision() + 1);
         }
     }
 
-    private void awaitOne(long from) {
+    private void awaitPut(long fromRevision) {
         try (WatchCursor watch =
-                client.watches().open(WatchSpec.prefix(prefix).from(from).putsOnly())) {
+                client.watches().open(WatchSpec.prefix(prefix).from(fromRevision).putsOnly())) {
             while (true) {
                 if (watch.next() instanceof WatchSignal.Batch) {
                     return;

@@ -4,9 +4,9 @@
  * with either client can share a lock or an election.
  *
  * <p>None of these can guarantee mutual exclusion on its own: a program that was paused for longer
- * than its session lives does not yet know that it has lost the lock. So send a fencing token with
- * every request to another system, and add a condition to every write to the cluster; locks and
- * elections provide both.
+ * than its session's time to live does not yet know that it has lost the lock. So send a fencing
+ * token with every request to another system, and make every write to the cluster conditional on
+ * still holding the lock. Locks and elections provide both the token and the condition.
  *
  * <p>Methods that wait are made for virtual threads and stop when the thread is interrupted.
  */

@@ -10,27 +10,39 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLEngine;
 
 /**
- * Makes a TLS engine send the same alert as Go when it refuses a certificate, and words received
- * alerts as Go does. The alert is all that the other side learns. BoringSSL chooses the alert by an
- * error number, and without one it sends {@code internal_error}. The JDK's engine always sends
- * {@code certificate_unknown}.
+ * Makes a TLS engine send the same alert as Go when it refuses a certificate, and describes
+ * received alerts with Go's texts. The alert is all that the other side learns. BoringSSL chooses
+ * the alert by an error number, and without one it sends {@code internal_error}. The JDK's engine
+ * always sends {@code certificate_unknown}.
  */
 final class Alerts {
-    /** X509_V_ERR_CERT_HAS_EXPIRED gives {@code certificate_expired}. */
+    /**
+     * BoringSSL's error X509_V_ERR_CERT_HAS_EXPIRED, for which it sends {@code
+     * certificate_expired}.
+     */
     private static final int EXPIRED = 10;
 
-    /** X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY gives {@code unknown_ca}. */
+    /**
+     * BoringSSL's error X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, for which it sends {@code
+     * unknown_ca}.
+     */
     private static final int NO_ISSUER = 20;
 
-    /** X509_V_ERR_CERT_REJECTED gives {@code bad_certificate}. */
+    /** BoringSSL's error X509_V_ERR_CERT_REJECTED, for which it sends {@code bad_certificate}. */
     private static final int REJECTED = 28;
 
-    /** How the engines name an alert that they have received. */
+    /**
+     * Finds the name of a received alert in a message of the JDK (group 1) or of BoringSSL (group
+     * 2).
+     */
     private static final Pattern RECEIVED =
             Pattern.compile(
                     "Received fatal alert: (\\w+)|OPENSSL_internal:(?:SSLV3|TLSV1)_(?:ALERT_)?(\\w+)");
 
-    /** Go's names, where they are not the standard ones with blanks. */
+    /**
+     * Go's names for some alerts. For the others, it uses the standard name with spaces for
+     * underscores.
+     */
     private static final Map<String, String> NAMES =
             Map.of(
                     "unknown_ca", "unknown certificate authority",
@@ -47,7 +59,9 @@ final class Alerts {
 
     private Alerts() {}
 
-    /** Go's message if an engine's message reports an alert; otherwise the same message. */
+    /**
+     * Returns Go's text if an engine's message reports an alert, and otherwise the message itself.
+     */
     static String inGosWords(String message) {
         Matcher received = RECEIVED.matcher(message);
         if (!received.find()) {
@@ -61,10 +75,10 @@ final class Alerts {
     static CertificateException ofServer(CertificateException refusal, SSLEngine engine) {
         String rule = String.valueOf(refusal.getMessage());
         if (rule.startsWith(RefusedCertificate.EXPIRED)) {
-            return with(EXPIRED, refusal, engine);
+            return withErrorNumber(EXPIRED, refusal, engine);
         }
-        boolean isStranger = rule.startsWith(RefusedCertificate.UNKNOWN_AUTHORITY);
-        return with(isStranger ? NO_ISSUER : REJECTED, refusal, engine);
+        boolean isUnknownAuthority = rule.startsWith(RefusedCertificate.UNKNOWN_AUTHORITY);
+        return withErrorNumber(isUnknownAuthority ? NO_ISSUER : REJECTED, refusal, engine);
     }
 
     /**
@@ -72,10 +86,10 @@ final class Alerts {
      * {@code bad_certificate} for every reason.
      */
     static CertificateException ofClient(CertificateException refusal, SSLEngine engine) {
-        return with(REJECTED, refusal, engine);
+        return withErrorNumber(REJECTED, refusal, engine);
     }
 
-    private static CertificateException with(
+    private static CertificateException withErrorNumber(
             int error, CertificateException refusal, SSLEngine engine) {
         return TlsEngine.of(engine) == TlsEngine.BORINGSSL
                 ? new OpenSslCertificateException(refusal.getMessage(), refusal, error)

@@ -30,16 +30,22 @@ import org.jspecify.annotations.Nullable;
  * handshake in memory.
  */
 final class Contexts {
-    /** gRPC does not check a resumed session's certificate again, so sessions end soon. */
+    /**
+     * How long a client may resume a TLS session. It is short, because gRPC does not check a
+     * resumed session's certificate again.
+     */
     private static final int CLIENT_SESSION_SECONDS = 60;
 
-    /** A handshake takes two round trips at most. */
+    /**
+     * How often {@link #tryOut} exchanges messages. A handshake needs two round trips at most, so
+     * this is enough.
+     */
     private static final int TRIAL_ROUNDS = 4;
 
     private Contexts() {}
 
     /**
-     * Makes a context.
+     * Makes a context for a server or a client, as {@code role} says. A server needs an identity.
      *
      * @param verifier null for a client that accepts any server, or a server that asks for no
      *     certificate
@@ -58,6 +64,7 @@ final class Contexts {
                                     new FixedKeyManager(Objects.requireNonNull(identity)))
                             .clientAuth(verifier == null ? ClientAuth.NONE : ClientAuth.REQUIRE);
         } else {
+            // The empty algorithm turns off Netty's check of the host name. The verifier checks it.
             builder =
                     SslContextBuilder.forClient()
                             .endpointIdentificationAlgorithm("")
@@ -105,7 +112,7 @@ final class Contexts {
     static void tryOut(TlsEngine engine, Identity identity, TlsProfile.Offer offer)
             throws SSLException {
         SslContext listening = make(engine, Purpose.SERVER, identity, trustingAll(), offer);
-        SslContext dialing = make(engine, Purpose.CLIENT, identity, null, offer);
+        SslContext dialing = make(engine, Purpose.CLIENT, identity, /* verifier= */ null, offer);
         List<SslHandler> sides =
                 List.of(
                         listening.newHandler(ByteBufAllocator.DEFAULT),

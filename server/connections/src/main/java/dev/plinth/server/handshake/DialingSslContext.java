@@ -29,8 +29,8 @@ import javax.net.ssl.SSLSessionContext;
  */
 public final class DialingSslContext extends SslContext {
     /**
-     * Limits {@link #failures}. Only a success removes an entry, and a server that has left the
-     * cluster never has one.
+     * Limits {@link #failures}. Only a successful connection removes an entry, so the entry of a
+     * server that has left the cluster would stay for ever.
      */
     private static final int SERVERS_MAX = 64;
 
@@ -39,8 +39,8 @@ public final class DialingSslContext extends SslContext {
     private final ReloadingTlsContext side;
 
     /**
-     * The context from the start. It only answers the questions about cipher suites, ALPN and
-     * sessions.
+     * The context that the files gave when this object was created. It is only used for the getters
+     * of cipher suites, ALPN and sessions.
      */
     private final SslContext first;
 
@@ -53,18 +53,21 @@ public final class DialingSslContext extends SslContext {
     /**
      * Creates the context.
      *
+     * @param side reads the certificate files, and makes the Netty contexts to which this one
+     *     delegates
      * @param onFailure is told why a server cannot be reached, but only when the reason changes
      */
     public DialingSslContext(ReloadingTlsContext side, Consumer<String> onFailure)
             throws SSLException {
         this.side = side;
-        this.first = side.context("");
+        this.first = side.context(/* host= */ "");
         this.onFailure = onFailure;
     }
 
     /**
      * Sets what runs after a handshake with BoringSSL has failed. It should connect again at once,
-     * because that connection gets the JDK's engine; see {@link EngineFallbacks}.
+     * because the next connection gets the JDK's engine and may succeed; see {@link
+     * EngineFallbacks}.
      */
     public void onFallback(Runnable reconnect) {
         onFallback = reconnect;
@@ -129,7 +132,7 @@ public final class DialingSslContext extends SslContext {
         return first.sessionContext();
     }
 
-    private void failed(String server, Throwable cause) {
+    private void recordFailure(String server, Throwable cause) {
         String reason = HandshakeErrors.ofHandshake(cause);
         if (reason.startsWith(Alerts.REMOTE)) {
             Identity own = side.identity();
@@ -141,6 +144,7 @@ public final class DialingSslContext extends SslContext {
                                     own == null ? "none" : own,
                                     flaw == null ? "" : "; " + flaw.getMessage());
         }
+        // Port 0 stands for a Unix socket, and is left out.
         String message = "TLS with " + server.replaceFirst(":0$", "") + " failed: " + reason;
         if (failures.size() >= SERVERS_MAX) {
             failures.clear();
@@ -164,7 +168,7 @@ public final class DialingSslContext extends SslContext {
                 ctx.pipeline()
                         .addAfter(
                                 tls.name(),
-                                null,
+                                /* name= */ null,
                                 new Outcome(((SslHandler) tls.handler()).engine()))
                         .remove(this);
             }
@@ -207,7 +211,7 @@ public final class DialingSslContext extends SslContext {
                     isEstablished = true;
                     side.fallbacks().succeeded(server, engine);
                 } else {
-                    note(ctx, handshake.cause());
+                    handleFailure(ctx, handshake.cause());
                 }
             }
             ctx.fireUserEventTriggered(event);
@@ -215,19 +219,20 @@ public final class DialingSslContext extends SslContext {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-            note(ctx, cause);
+            handleFailure(ctx, cause);
             ctx.fireExceptionCaught(cause);
         }
 
-        private void note(ChannelHandlerContext ctx, Throwable cause) {
+        private void handleFailure(ChannelHandlerContext ctx, Throwable cause) {
             if (hasFailed || HandshakeErrors.find(cause, SSLException.class) == null) {
                 return;
             }
             hasFailed = true;
+            // failed() returns true if the next attempt may succeed with the other engine.
             if (!isEstablished && side.fallbacks().failed(server, engine, cause)) {
                 ctx.channel().closeFuture().addListener(_ -> ctx.executor().execute(onFallback));
             } else {
-                failed(server, cause);
+                recordFailure(server, cause);
             }
         }
     }

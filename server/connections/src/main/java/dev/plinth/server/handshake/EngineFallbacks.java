@@ -16,8 +16,9 @@ import javax.net.ssl.SSLPeerUnverifiedException;
 /**
  * Remembers the hosts whose connections must use the JDK's TLS engine, because their certificate
  * may not suit BoringSSL. A handshake cannot change engines halfway, and when BoringSSL fails we
- * have not seen the certificate. So a failure is only a guess, and counts for a few minutes. A
- * wrong guess only costs speed, since both engines have the same verifier.
+ * have not seen the certificate. So after a failure we only guess that the certificate was the
+ * cause, and use the JDK's engine for a few minutes. A wrong guess only costs speed, since both
+ * engines have the same verifier.
  *
  * <p>Thread-safe.
  */
@@ -26,17 +27,20 @@ public final class EngineFallbacks {
      * How long a host gets the JDK's engine after a failed handshake. This is longer than gRPC's
      * longest pause between two attempts.
      */
-    private static final Duration SUSPICION = Duration.ofMinutes(3);
+    private static final Duration FALLBACK_DURATION = Duration.ofMinutes(3);
 
     private static final int HOSTS_MAX = 4096;
 
     private final InstantSource clock;
+
+    /** Until when each host gets the JDK's engine. The oldest entry is first. */
     private final SequencedMap<String, Instant> until = new LinkedHashMap<>();
 
     EngineFallbacks(InstantSource clock) {
         this.clock = clock;
     }
 
+    /** Whether connections with the host must use the JDK's engine at present. */
     synchronized boolean contains(String host) {
         return clock.instant().isBefore(until.getOrDefault(host, Instant.MIN));
     }
@@ -51,7 +55,7 @@ public final class EngineFallbacks {
                 || HandshakeErrors.find(cause, RefusedCertificate.class) != null) {
             return false;
         }
-        put(host, clock.instant().plus(SUSPICION));
+        put(host, clock.instant().plus(FALLBACK_DURATION));
         return true;
     }
 
@@ -67,7 +71,7 @@ public final class EngineFallbacks {
                 put(host, Instant.MAX);
             }
         } catch (SSLPeerUnverifiedException _) {
-            // It has no certificate.
+            // The other side has shown no certificate.
         }
     }
 

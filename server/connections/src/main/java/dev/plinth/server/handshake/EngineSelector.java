@@ -22,11 +22,12 @@ import org.jspecify.annotations.Nullable;
  * ClientHello tell these clients apart.
  */
 public final class EngineSelector extends ByteToMessageDecoder {
+    // A TLS record's header has its type in the first byte, and its length in the last two.
     private static final int HEADER_BYTES = 5;
     private static final int LENGTH_AT = 3;
     private static final byte HANDSHAKE = 22;
 
-    /** The ALPN extension with nothing but HTTP/2. */
+    /** The bytes, in octal, of an ALPN extension (type 16) whose only protocol is {@code h2}. */
     private static final String ONLY_HTTP2 = "\0\20\0\5\0\3\2h2";
 
     private final ReloadingTlsContext side;
@@ -38,7 +39,9 @@ public final class EngineSelector extends ByteToMessageDecoder {
     /**
      * Creates the handler for one accepted connection.
      *
-     * @param host the client, as {@link EngineFallbacks} knows it
+     * @param side provides the listener's TLS contexts
+     * @param isForPeers whether the listener is for other members instead of clients
+     * @param host the client's host, under which {@link EngineFallbacks} remembers its failures
      * @param handshakeMillis time limit for the whole handshake
      */
     public EngineSelector(
@@ -72,22 +75,26 @@ public final class EngineSelector extends ByteToMessageDecoder {
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out)
             throws SSLException {
         int start = in.readerIndex();
+        // Wait for the whole first record, which has the ClientHello.
         if (in.readableBytes() < HEADER_BYTES
                 || (in.getByte(start) == HANDSHAKE
                         && in.readableBytes()
                                 < HEADER_BYTES + in.getUnsignedShort(start + LENGTH_AT))) {
             return;
         }
+        // curl and browsers offer http/1.1. gRPC clients offer only h2, or also grpc-exp.
         boolean connectsAgain =
-                isForPeers ? !has(in, "http/1.1") : has(in, ONLY_HTTP2) || has(in, "grpc-exp");
+                isForPeers
+                        ? !contains(in, "http/1.1")
+                        : contains(in, ONLY_HTTP2) || contains(in, "grpc-exp");
         SslContext context = connectsAgain ? side.context(host) : side.jdkContext();
         SslHandler handler = context.newHandler(ctx.alloc());
         long millisLeft = timeout == null ? 0 : timeout.getDelay(TimeUnit.MILLISECONDS);
         handler.setHandshakeTimeoutMillis(Math.max(1, millisLeft));
-        ctx.pipeline().replace(this, null, handler);
+        ctx.pipeline().replace(this, /* newName= */ null, handler);
     }
 
-    private static boolean has(ByteBuf record, String text) {
+    private static boolean contains(ByteBuf record, String text) {
         ByteBuf wanted = Unpooled.wrappedBuffer(text.getBytes(StandardCharsets.ISO_8859_1));
         return ByteBufUtil.indexOf(wanted, record) >= 0;
     }

@@ -10,8 +10,8 @@ import javax.net.ssl.X509ExtendedKeyManager;
 
 /**
  * A key manager that always presents the same certificate, followed by the other certificates of
- * its file in their order. The JDK's key stores would insist on an ordered chain, and present
- * nothing to a server that names other CAs.
+ * its file in their order. The JDK's key stores would insist on an ordered chain, and would present
+ * no certificate to a server whose list of accepted CAs lacks the issuer.
  */
 final class FixedKeyManager extends X509ExtendedKeyManager {
     private static final String ALIAS = "own";

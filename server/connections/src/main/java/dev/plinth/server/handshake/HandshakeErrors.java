@@ -50,7 +50,10 @@ public final class HandshakeErrors {
                 && (failure.getMessage() == null || failure.getMessage().equals(cause.toString()));
     }
 
-    /** Why a handshake failed. The engines wrap the message that says so in several others. */
+    /**
+     * Why a handshake failed. The engines wrap the exception with the reason in several others, so
+     * this takes the innermost message, unless a certificate was refused.
+     */
     public static String ofHandshake(Throwable failure) {
         RefusedCertificate refused = find(failure, RefusedCertificate.class);
         Throwable inner = failure;

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  */
 public class HandshakeVerifier extends X509ExtendedTrustManager {
     /**
-     * The verifier of a listener. It also runs when a client resumes a session, because the
-     * client's certificate may have expired since.
+     * The verifier with which a listener checks its clients. It also runs when a client resumes a
+     * session, because the client's certificate may have expired since.
      */
     static final class OfClients extends HandshakeVerifier
             implements ResumableX509ExtendedTrustManager {
@@ -35,13 +35,13 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
         @Override
         public void resumeClientTrusted(X509Certificate[] chain, SSLEngine engine)
                 throws CertificateException {
-            checkClientTrusted(chain, "", engine);
+            checkClientTrusted(chain, /* method= */ "", engine);
         }
 
         @Override
         public void resumeServerTrusted(X509Certificate[] chain, SSLEngine engine)
                 throws CertificateException {
-            checkServerTrusted(chain, "", engine);
+            checkServerTrusted(chain, /* method= */ "", engine);
         }
     }
 
@@ -55,11 +55,13 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
         this.clock = clock;
     }
 
+    /** Checks the chain and the allowed names, and returns the first certificate of the chain. */
     private X509Certificate verify(X509Certificate[] shown, Purpose purpose)
             throws CertificateException {
         List<X509Certificate> chain = new ArrayList<>();
         for (X509Certificate one : shown) {
-            // An engine may pass its own wrappers. The JDK caches what it has parsed.
+            // Parse it again, because an engine may pass its own wrapper classes. That is cheap,
+            // since the JDK caches what it has parsed.
             chain.add(PemKeys.certificate(one.getEncoded()));
         }
         if (chain.isEmpty()) {
@@ -77,7 +79,7 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
         }
     }
 
-    /** Fails unless a chain is trusted, and is for the host. */
+    /** Fails unless the chain is trusted and its first certificate is valid for the host. */
     public void verifyServer(X509Certificate[] shown, @Nullable String host)
             throws CertificateException {
         if (host == null) {
@@ -113,7 +115,7 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
     public void checkServerTrusted(X509Certificate[] chain, String method)
             throws CertificateException {
         // This always fails: without an engine, the server's host name is not reliably known.
-        verifyServer(chain, null);
+        verifyServer(chain, /* host= */ null);
     }
 
     @Override
@@ -138,7 +140,10 @@ public class HandshakeVerifier extends X509ExtendedTrustManager {
         var _ = verify(chain, Purpose.CLIENT);
     }
 
-    /** Tells clients which certificate to choose. Empty for the system's CAs, which means any. */
+    /**
+     * Returns the CAs that a server names to its clients, so that they can choose a certificate.
+     * With the system's CAs, the list is empty, which lets a client choose any.
+     */
     @Override
     public X509Certificate[] getAcceptedIssuers() {
         return authorities.certificates().toArray(X509Certificate[]::new);

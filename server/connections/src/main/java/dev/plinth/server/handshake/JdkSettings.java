@@ -5,7 +5,8 @@ import java.security.Security;
 
 /**
  * Settings that the JDK's TLS engine only has for a whole process. Plinth's programs apply them
- * before their first use of TLS. The libraries leave their user's process alone.
+ * before their first use of TLS. Plinth's libraries do not apply them, because the process belongs
+ * to another program.
  */
 public final class JdkSettings {
     /**
@@ -24,20 +25,22 @@ public final class JdkSettings {
     /** Sets the properties that the operator has not set. */
     public static void apply() {
         // In a renegotiation, a client could change its certificate after our checks.
-        set("jdk.tls.rejectClientInitiatedRenegotiation", "true");
-        // The JDK ends a handshake that names a server with an underscore. We read it ourselves.
-        set("jdk.tls.server.disableExtensions", "server_name");
-        set("jdk.tls.maxHandshakeMessageSize", String.valueOf(CHAIN_BYTES_MAX));
-        set("jdk.tls.maxCertificateChainLength", String.valueOf(CHAIN_LENGTH_MAX));
+        setIfAbsent("jdk.tls.rejectClientInitiatedRenegotiation", "true");
+        // The JDK would end a handshake whose server name (SNI) has an underscore. The server reads
+        // that name itself.
+        setIfAbsent("jdk.tls.server.disableExtensions", "server_name");
+        setIfAbsent("jdk.tls.maxHandshakeMessageSize", String.valueOf(CHAIN_BYTES_MAX));
+        setIfAbsent("jdk.tls.maxCertificateChainLength", String.valueOf(CHAIN_LENGTH_MAX));
         // Otherwise the JDK ignores the password in HTTPS_PROXY.
-        set("jdk.http.auth.tunneling.disabledSchemes", "");
-        set(APPLIED, "true");
+        setIfAbsent("jdk.http.auth.tunneling.disabledSchemes", "");
+        setIfAbsent(APPLIED, "true");
     }
 
     /**
-     * Before Netty uses the JDK's engine, it creates Bouncy Castle's security provider if it finds
-     * the jar, unless a provider with that name exists. That would hold up a socket's thread for
-     * seconds, and we use nothing of it, so an empty provider takes the name.
+     * Keeps Netty from loading Bouncy Castle, if {@link #apply} has run. Before Netty uses the
+     * JDK's engine, it creates Bouncy Castle's security provider if it finds the jar, unless a
+     * provider with that name exists. That would hold up a socket's thread for seconds, and we use
+     * nothing of it, so an empty provider takes the name.
      */
     static void keepBouncyCastleUnloaded() {
         if (Boolean.getBoolean(APPLIED) && Security.getProvider("BC") == null) {
@@ -45,7 +48,7 @@ public final class JdkSettings {
         }
     }
 
-    private static void set(String name, String value) {
+    private static void setIfAbsent(String name, String value) {
         System.getProperties().putIfAbsent(name, value);
     }
 }

@@ -5,8 +5,8 @@ import dev.plinth.server.x509.Identity;
 import java.nio.file.Path;
 
 /**
- * Is told whether a {@link ReloadingTlsContext} has accepted or refused a change of its
- * certificate, key or CA files. Called on the thread that sets up a connection.
+ * A listener that is told whether a {@link ReloadingTlsContext} has accepted or refused a change of
+ * its certificate, key or CA files. Called on the thread that sets up a connection.
  */
 public interface ReloadListener {
     /** New connections use this certificate. */

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * reads the certificate, key and CA files again for each connection, so renewed files take effect
  * without a restart.
  *
- * <p>All handshakes share a context until a file changes, so sessions can be resumed until then,
- * and not after their CA was removed. Thread-safe.
+ * <p>All handshakes share a context until a file changes. A TLS session can only be resumed in its
+ * own context, so none is resumed after its CA was removed. Thread-safe.
  */
 public final class ReloadingTlsContext {
     /** The contexts for one state of the files. Each is made when it is first needed. */
@@ -38,7 +38,7 @@ public final class ReloadingTlsContext {
     private final @Nullable WatchedFiles<Identity> identity;
     private final @Nullable WatchedFiles<Authorities> authorities;
     private final EngineFallbacks fallbacks;
-    private @Nullable Made made;
+    private @Nullable Made cache;
 
     /**
      * Reads the files.
@@ -70,7 +70,7 @@ public final class ReloadingTlsContext {
                         : new WatchedFiles<>(
                                 List.of(trusted),
                                 read -> Authorities.parse(trusted, read[0]),
-                                (_, _) -> {},
+                                /* approval= */ (_, _) -> {},
                                 renewals::reloaded,
                                 renewals,
                                 clock);
@@ -78,8 +78,9 @@ public final class ReloadingTlsContext {
 
     /**
      * Throws if a changed certificate must not replace the old one. A renewal reaches all members
-     * at once, so a bad certificate must not replace a good one. If the old one breaks a rule too,
-     * either the rule does not matter here or nothing is lost.
+     * at once, so a bad certificate must not replace a good one. A broken rule is accepted if the
+     * old certificate breaks one too: then either the rule does not matter here, or nothing is
+     * lost.
      */
     private void approve(Identity old, Identity changed) throws GeneralSecurityException {
         RefusedCertificate flaw = flaw(changed);
@@ -90,14 +91,14 @@ public final class ReloadingTlsContext {
     }
 
     /**
-     * Fails if no handshake is possible with a certificate, whoever is trusted. For example, its
-     * key may fit none of the cipher suites.
+     * Fails if no handshake is possible with this certificate, even if the other side trusts it.
+     * For example, its key may fit none of the cipher suites.
      */
     public void tryOut(Identity own) throws GeneralSecurityException {
         try {
             // Cipher suites only restrict the key of a server.
             Contexts.tryOut(
-                    preferred(own),
+                    preferredEngine(own),
                     own,
                     profile.role() == Purpose.SERVER ? profile.offer() : TlsProfile.Offer.USUAL);
         } catch (SSLException | RuntimeException e) {
@@ -137,34 +138,40 @@ public final class ReloadingTlsContext {
         return fallbacks;
     }
 
-    private static TlsEngine preferred(@Nullable Identity own) {
+    private static TlsEngine preferredEngine(@Nullable Identity own) {
         return TlsEngine.obstacle(own == null ? null : own.certificate()) == null
                 ? TlsEngine.BORINGSSL
                 : TlsEngine.JDK;
     }
 
-    /** The context for the next connection with a host, with the fastest engine that suits. */
+    /**
+     * The context for the next connection with a host, with BoringSSL unless our certificate or the
+     * host needs the JDK's engine.
+     */
     public SslContext context(String host) throws SSLException {
         return context(!fallbacks.contains(host));
     }
 
-    /** The context for a connection that must work at the first attempt. */
+    /**
+     * The context with the JDK's engine, which takes every certificate. It is for a connection that
+     * must work at the first attempt.
+     */
     public SslContext jdkContext() throws SSLException {
-        return context(false);
+        return context(/* mayUseBoringSsl= */ false);
     }
 
-    private synchronized SslContext context(boolean mayBeNative) throws SSLException {
+    private synchronized SslContext context(boolean mayUseBoringSsl) throws SSLException {
         Identity own = identity();
         Authorities trusted = authorities();
-        Made last = made;
+        Made last = cache;
         if (last == null
                 || !Objects.equals(last.identity(), own)
                 || !last.authorities().equals(trusted)) {
             // The garbage collector frees a native context after its last connection.
             last = new Made(own, trusted, new EnumMap<>(TlsEngine.class));
-            made = last;
+            cache = last;
         }
-        TlsEngine engine = mayBeNative ? preferred(own) : TlsEngine.JDK;
+        TlsEngine engine = mayUseBoringSsl ? preferredEngine(own) : TlsEngine.JDK;
         SslContext context = last.contexts().get(engine);
         if (context == null) {
             try {

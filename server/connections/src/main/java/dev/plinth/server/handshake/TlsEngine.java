@@ -7,9 +7,12 @@ import java.security.interfaces.ECPublicKey;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
-/** An implementation of TLS. Both leave the verdict on a chain to {@link HandshakeVerifier}. */
+/**
+ * An implementation of TLS. Both implementations let {@link HandshakeVerifier} decide whether a
+ * chain is trusted.
+ */
 public enum TlsEngine {
-    /** Fast from the first byte, but it refuses some certificates before we see them. */
+    /** Native code, which needs no warm-up, but refuses some certificates before we see them. */
     BORINGSSL,
 
     /** Takes every certificate. Its ciphers are slow until the optimizing compiler has run. */
@@ -27,6 +30,7 @@ public enum TlsEngine {
      */
     public static boolean suitsBoringSsl(X509Certificate certificate) {
         boolean[] usages = certificate.getKeyUsage();
+        // Usage 0 is digitalSignature.
         return (usages == null || usages[0])
                 && (certificate.getPublicKey() instanceof ECPublicKey key
                         ? key.getParams().getOrder().bitLength() <= CURVE_BITS_MAX
@@ -34,10 +38,10 @@ public enum TlsEngine {
     }
 
     /**
-     * Why a side with this certificate does not use BoringSSL; null if it does. If a side's own
-     * certificate does not suit BoringSSL, the other side's certificates probably do not either,
-     * because they were made in the same way. The first call with a suitable certificate, or with
-     * none, loads the library.
+     * Returns why a listener or client whose own certificate is {@code own} cannot use BoringSSL,
+     * or null if it can. The own certificate also stands for the other side's, which were probably
+     * made in the same way. The first call with a suitable certificate, or with none, loads the
+     * library.
      */
     public static @Nullable String obstacle(@Nullable X509Certificate own) {
         if (own != null && !suitsBoringSsl(own)) {

@@ -26,8 +26,9 @@ public record TlsProfile(
      * The certificates that are accepted.
      *
      * @param authorities CA file; null for the system's CAs
-     * @param allowedNames accepted common names; empty for all
-     * @param allowedHosts the certificate must contain one of these host names; empty for all
+     * @param allowedNames accepted common names
+     * @param allowedHosts accepted host names. A certificate must match an entry of either list,
+     *     unless both are empty
      * @param isShared whether the other side is known to trust the same CAs, as peers do
      */
     public record Trust(
@@ -37,7 +38,7 @@ public record TlsProfile(
             boolean isShared) {
         /** Accepts every certificate of these CAs. */
         public static Trust in(@Nullable Path authorities) {
-            return new Trust(authorities, List.of(), List.of(), false);
+            return new Trust(authorities, List.of(), List.of(), /* isShared= */ false);
         }
 
         public boolean allows(CertificateNames names) {
@@ -57,9 +58,9 @@ public record TlsProfile(
     /**
      * What this side offers in a handshake. An empty list means the default.
      *
-     * @param versions with the JDK's names
-     * @param suites with IANA's names
-     * @param protocols for ALPN, the preferred one first
+     * @param versions the TLS versions, by the JDK's names
+     * @param suites the cipher suites, by IANA's names
+     * @param protocols the application protocols for ALPN, the preferred one first
      */
     public record Offer(List<String> versions, List<String> suites, List<String> protocols) {
         /** The defaults, without ALPN. */

@@ -18,7 +18,7 @@ import java.util.function.Consumer;
  * but only parses them if they have changed. Thread-safe.
  */
 final class WatchedFiles<T> {
-    /** Parses the files, which are in the order of their paths. */
+    /** Parses the contents of the files, which are in the order of their paths. */
     interface Parser<T> {
         T parse(byte[][] contents) throws GeneralSecurityException;
     }
@@ -41,11 +41,14 @@ final class WatchedFiles<T> {
     private final ReloadListener renewals;
     private final InstantSource clock;
     private T value;
-    private byte[][] used;
-    private byte[][] refused = {};
-    private Instant retry = Instant.MIN;
+    private byte[][] acceptedContents;
+    private byte[][] refusedContents = {};
+    private Instant retryAt = Instant.MIN;
 
-    /** Whether the files could not be read the last time, which has then been reported. */
+    /**
+     * Whether the last attempt to read the files failed. Only the first failure in a row is
+     * reported.
+     */
     private boolean isUnreadable;
 
     /** Reads the files for the first time, which needs no approval. */
@@ -63,8 +66,8 @@ final class WatchedFiles<T> {
         this.onChange = onChange;
         this.renewals = renewals;
         this.clock = clock;
-        this.used = read(paths);
-        this.value = parser.parse(used);
+        this.acceptedContents = read(paths);
+        this.value = parser.parse(acceptedContents);
     }
 
     private static byte[][] read(List<Path> paths) throws IOException {
@@ -90,8 +93,8 @@ final class WatchedFiles<T> {
         try {
             byte[][] contents = read(paths);
             isUnreadable = false;
-            if (!Arrays.deepEquals(contents, used)) {
-                consider(contents);
+            if (!Arrays.deepEquals(contents, acceptedContents)) {
+                tryToAccept(contents);
             }
         } catch (IOException e) {
             if (!isUnreadable) {
@@ -106,22 +109,22 @@ final class WatchedFiles<T> {
      * Starts using changed content if it can be parsed and is approved. Otherwise it tells the
      * listener, once for each content.
      */
-    private void consider(byte[][] contents) {
-        boolean isKnown = Arrays.deepEquals(contents, refused);
-        if (isKnown && clock.instant().isBefore(retry)) {
+    private void tryToAccept(byte[][] contents) {
+        boolean wasRefusedBefore = Arrays.deepEquals(contents, refusedContents);
+        if (wasRefusedBefore && clock.instant().isBefore(retryAt)) {
             return;
         }
         try {
             T changed = parser.parse(contents);
             approval.check(value, changed);
             value = changed;
-            used = contents;
-            refused = new byte[0][];
+            acceptedContents = contents;
+            refusedContents = new byte[0][];
             onChange.accept(changed);
         } catch (GeneralSecurityException e) {
-            refused = contents;
-            retry = clock.instant().plusSeconds(RETRY_SECONDS);
-            if (!isKnown) {
+            refusedContents = contents;
+            retryAt = clock.instant().plusSeconds(RETRY_SECONDS);
+            if (!wasRefusedBefore) {
                 renewals.refused(paths.getFirst(), String.valueOf(e.getMessage()));
             }
         }

@@ -18,12 +18,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Opens connections to servers. A server may be reachable in several <i>ways</i>: through each
  * address of its host, and through a proxy. This class tries them one after the other, and begins
- * with the way that worked last. Any thread.
+ * with the way that worked last. Thread-safe.
  */
 public final class Connector {
     /**
-     * Limits {@link #worked}, which would otherwise keep servers that have left the cluster for
-     * ever.
+     * Limits {@link #lastWorkingWay}, which would otherwise keep servers that have left the cluster
+     * for ever.
      */
     private static final int SERVERS_MAX = 256;
 
@@ -32,13 +32,13 @@ public final class Connector {
     private final @Nullable Consumer<String> onBypass;
 
     /** The way of the last successful connection to each server. */
-    private final Map<Endpoint, SocketAddress> worked = new ConcurrentHashMap<>();
+    private final Map<Endpoint, SocketAddress> lastWorkingWay = new ConcurrentHashMap<>();
 
     /**
      * Creates a connector.
      *
-     * @param onBypass is told why the proxy failed, when a direct connection is used instead; null
-     *     to never connect directly if there is a proxy
+     * @param onBypass is told why the proxy failed when a direct connection is used instead. If it
+     *     is null, the connector never bypasses a proxy
      */
     public Connector(RouteResolver routes, Sockets sockets, @Nullable Consumer<String> onBypass) {
         this.routes = routes;
@@ -52,7 +52,7 @@ public final class Connector {
      * on in the background, to find the way to begin with next time. Otherwise a caller with a
      * short time limit would never get past an address that does not answer.
      *
-     * @param isSecure whether {@code HTTPS_PROXY} counts instead of {@code HTTP_PROXY}
+     * @param isSecure whether to use {@code HTTPS_PROXY} instead of {@code HTTP_PROXY}
      * @param setUp adds the handlers to the connection; runs at most once
      */
     public Future<Channel> connect(
@@ -68,6 +68,8 @@ public final class Connector {
         private final EventLoop loop;
         private final Sockets.SetUp setUp;
         private final Promise<Channel> result;
+
+        /** The way that worked last for this server, which is tried first; null if unknown. */
         private final @Nullable SocketAddress favourite;
 
         /**
@@ -78,6 +80,8 @@ public final class Connector {
 
         private final ArrayDeque<SocketAddress> ways = new ArrayDeque<>();
         private final boolean beginsWithProxy;
+
+        /** The first failure of the search. */
         private @Nullable Throwable failure;
 
         Search(
@@ -89,11 +93,11 @@ public final class Connector {
             this.loop = loop;
             this.setUp = setUp;
             this.result = loop.newPromise();
-            this.favourite = worked.get(server);
+            this.favourite = lastWorkingWay.get(server);
             this.beginsWithProxy =
                     proxy != null && (favourite == null || favourite instanceof Tunnel);
             if (proxy == null || onBypass != null) {
-                lookups.add(() -> lookUp(null));
+                lookups.add(() -> lookUp(/* proxy= */ null));
             }
             if (beginsWithProxy) {
                 lookups.addFirst(() -> lookUp(proxy));
@@ -112,7 +116,8 @@ public final class Connector {
 
         /** Tries the next way, or starts the next lookup, or fails if neither is left. */
         void next() {
-            if (result.isDone() && !hasChoice(0)) {
+            // After the caller has cancelled, go on only to find out which of several ways works.
+            if (result.isDone() && !hasChoice(/* taken= */ 0)) {
                 return;
             }
             if (!ways.isEmpty()) {
@@ -133,6 +138,10 @@ public final class Connector {
             return failure != null || taken + ways.size() + lookups.size() > 1;
         }
 
+        /**
+         * Finds the ways through {@code proxy}, or the direct ones if it is null, and then goes on
+         * with {@link #next}.
+         */
         private void lookUp(ProxyVariables.@Nullable Proxy proxy) {
             if (RouteResolver.needsLookup(server, proxy)) {
                 startLookup(() -> find(proxy));
@@ -166,7 +175,7 @@ public final class Connector {
                                     setUp.addHandlers(connection);
                                 }
                             });
-            if (!hasChoice(1)) {
+            if (!hasChoice(/* taken= */ 1)) {
                 result.addListener(_ -> attempt.cancel(false));
             }
             attempt.addListener(_ -> {
@@ -179,10 +188,10 @@ public final class Connector {
         }
 
         private void succeeded(SocketAddress way, Channel connection) {
-            if (worked.size() >= SERVERS_MAX) {
-                worked.clear();
+            if (lastWorkingWay.size() >= SERVERS_MAX) {
+                lastWorkingWay.clear();
             }
-            boolean isNew = !way.equals(worked.put(server, way));
+            boolean isNew = !way.equals(lastWorkingWay.put(server, way));
             if (isNew
                     && beginsWithProxy
                     && !(way instanceof Tunnel)

@@ -31,7 +31,7 @@ public record Endpoint(String scheme, String address) {
                     ? new Endpoint(
                             text.substring(0, text.indexOf(':')),
                             text.substring(text.indexOf(':') + 1))
-                    : checked(new Endpoint("", text));
+                    : checked(new Endpoint(/* scheme= */ "", text));
         }
         String scheme = text.substring(0, colon).toLowerCase(Locale.ROOT);
         String rest = text.substring(colon + 3);
@@ -55,7 +55,7 @@ public record Endpoint(String scheme, String address) {
      */
     public static Endpoint of(String written, boolean hasTls) {
         Endpoint endpoint = of(written);
-        return hasTls && endpoint.isUnix() ? endpoint.encrypted(true) : endpoint;
+        return hasTls && endpoint.isUnix() ? endpoint.encrypted(/* isEncrypted= */ true) : endpoint;
     }
 
     private static Endpoint checked(Endpoint endpoint) {
@@ -91,8 +91,9 @@ public record Endpoint(String scheme, String address) {
     }
 
     /**
-     * The host, without brackets. For a Unix socket it is the name of the file up to a colon, which
-     * etcd looks for in the server's certificate.
+     * The host, without brackets. For a Unix socket, it is the file's name up to any colon, because
+     * etcd looks for that name in the server's certificate; or {@code localhost} if that is no
+     * valid host name.
      */
     public String host() {
         if (isUnix()) {

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 public final class EndpointList extends NameResolver.Factory {
     static final String SCHEME = "endpoints";
 
-    private static final int ORDER = ThreadLocalRandom.current().nextInt();
+    private static final int SHUFFLE_SEED = ThreadLocalRandom.current().nextInt();
 
     private final Executor tasks;
     private final List<Resolver> resolvers = new ArrayList<>();
@@ -51,14 +51,14 @@ public final class EndpointList extends NameResolver.Factory {
         return endpoints;
     }
 
-    /** Uses other servers from now on. */
-    public void replace(List<Endpoint> now) {
-        List<Resolver> told;
+    /** Uses other servers from now on, and tells the channel their addresses. */
+    public void replace(List<Endpoint> servers) {
+        List<Resolver> toNotify;
         synchronized (this) {
-            endpoints = List.copyOf(now);
-            told = List.copyOf(resolvers);
+            endpoints = List.copyOf(servers);
+            toNotify = List.copyOf(resolvers);
         }
-        told.forEach(Resolver::tell);
+        toNotify.forEach(Resolver::tell);
     }
 
     @Override
@@ -81,16 +81,18 @@ public final class EndpointList extends NameResolver.Factory {
     }
 
     private EquivalentAddressGroup resolved(Endpoint endpoint) {
-        ProxyVariables.Proxy proxy = routes.proxyFor(endpoint, true);
-        List<SocketAddress> ways;
+        ProxyVariables.Proxy proxy = routes.proxyFor(endpoint, /* isSecure= */ true);
+        List<SocketAddress> addresses;
         try {
-            ways = shuffled(routes.to(endpoint, proxy));
-            known.put(endpoint, ways);
+            addresses = shuffled(routes.to(endpoint, proxy));
+            known.put(endpoint, addresses);
         } catch (UnknownHostException _) {
-            ways = known.getOrDefault(endpoint, List.of(RouteResolver.unresolved(endpoint, proxy)));
+            addresses =
+                    known.getOrDefault(
+                            endpoint, List.of(RouteResolver.unresolved(endpoint, proxy)));
         }
         return new EquivalentAddressGroup(
-                ways,
+                addresses,
                 Attributes.newBuilder()
                         .set(EquivalentAddressGroup.ATTR_AUTHORITY_OVERRIDE, endpoint.authority())
                         .build());
@@ -101,22 +103,24 @@ public final class EndpointList extends NameResolver.Factory {
      * between processes, to share the load. It stays the same between lookups, because a new order
      * would open new connections.
      */
-    private static List<SocketAddress> shuffled(List<SocketAddress> ways) {
-        // Java's settings decide whether IPv4 or IPv6 comes first.
-        boolean preferred = isVersion6(ways.getFirst());
-        return ways.stream()
+    private static List<SocketAddress> shuffled(List<SocketAddress> addresses) {
+        // Java's settings have put IPv4 or IPv6 first. Keep that family first.
+        boolean isVersion6First = isVersion6(addresses.getFirst());
+        return addresses.stream()
                 .sorted(
-                        Comparator.comparing((SocketAddress way) -> isVersion6(way) != preferred)
-                                .thenComparingInt(way -> way.hashCode() ^ ORDER))
+                        Comparator.comparing((SocketAddress address) ->
+                                        isVersion6(address) != isVersion6First)
+                                .thenComparingInt(address -> address.hashCode() ^ SHUFFLE_SEED))
                 .toList();
     }
 
-    private static boolean isVersion6(SocketAddress way) {
-        return way instanceof InetSocketAddress host && host.getAddress() instanceof Inet6Address;
+    private static boolean isVersion6(SocketAddress address) {
+        return address instanceof InetSocketAddress host
+                && host.getAddress() instanceof Inet6Address;
     }
 
     private boolean needsLookup(Endpoint endpoint) {
-        return RouteResolver.needsLookup(endpoint, routes.proxyFor(endpoint, true));
+        return RouteResolver.needsLookup(endpoint, routes.proxyFor(endpoint, /* isSecure= */ true));
     }
 
     private final class Resolver extends NameResolver {
@@ -131,8 +135,8 @@ public final class EndpointList extends NameResolver.Factory {
         }
 
         @Override
-        public void start(Listener2 told) {
-            listener = told;
+        public void start(Listener2 channelListener) {
+            listener = channelListener;
             tell();
         }
 
@@ -154,7 +158,10 @@ public final class EndpointList extends NameResolver.Factory {
             }
         }
 
-        /** Holds no lock while it resolves, so that a lookup that hangs delays no other list. */
+        /**
+         * Resolves the names and publishes the result. It holds no lock meanwhile, so that a lookup
+         * that hangs does not delay a list that replaces this one.
+         */
         private void lookUp(List<Endpoint> all) {
             List<EquivalentAddressGroup> groups;
             try {
@@ -169,10 +176,10 @@ public final class EndpointList extends NameResolver.Factory {
          * Passes resolved addresses to the channel, unless the list was replaced during the lookup.
          */
         private synchronized void publish(List<Endpoint> all, List<EquivalentAddressGroup> groups) {
-            Listener2 told = listener;
-            if (told != null && all.equals(current())) {
+            Listener2 channelListener = listener;
+            if (channelListener != null && all.equals(current())) {
                 known.keySet().retainAll(all);
-                told.onResult(
+                channelListener.onResult(
                         ResolutionResult.newBuilder()
                                 .setAddressesOrError(StatusOr.fromValue(groups))
                                 .build());

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Makes the gRPC channel to the servers of a cluster, and remembers why they cannot be reached.
- * gRPC does not tell that to a call that waits for a connection. Any thread.
+ * gRPC does not give the reason to a call that waits for a connection. Thread-safe.
  */
 public final class GrpcChannels {
     private static final String USER_TIMEOUT =
@@ -59,10 +59,11 @@ public final class GrpcChannels {
                         .eventLoopGroup(loops);
         builder.withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, sockets.connectMillis());
         if (sockets.tcp() == NioSocketChannel.class) {
-            // gRPC sets this wherever epoll could be used, and Netty would warn of it.
+            // Remove this option. gRPC sets it whenever epoll is available, and Netty would warn
+            // that a NIO socket does not know it.
             builder.withOption(ChannelOption.valueOf(USER_TIMEOUT), null);
         }
-        ChannelFactory<? extends Channel> plain = channels();
+        ChannelFactory<? extends Channel> plain = socketFactory();
         DialingSslContext dialer = tls;
         if (dialer == null) {
             builder.usePlaintext().channelFactory(plain);
@@ -77,16 +78,20 @@ public final class GrpcChannels {
         return channel;
     }
 
-    private ChannelFactory<? extends Channel> channels() {
+    /**
+     * Returns a factory of plain TCP sockets, or of {@link RelayChannel}s if a proxy or a Unix
+     * socket may be needed.
+     */
+    private ChannelFactory<? extends Channel> socketFactory() {
         boolean needsRelay =
                 routes.hasProxyForCalls()
                         || endpoints.current().stream().anyMatch(Endpoint::isUnix);
         return needsRelay
-                ? () -> new RelayChannel(sockets, this::note)
+                ? () -> new RelayChannel(sockets, this::recordProxyOutcome)
                 : new ReflectiveChannelFactory<>(sockets.tcp());
     }
 
-    private void note(SocketAddress way, @Nullable Throwable failure) {
+    private void recordProxyOutcome(SocketAddress way, @Nullable Throwable failure) {
         if (way instanceof Tunnel) {
             proxyFailure = failure == null ? null : failure.getMessage();
         }

@@ -17,14 +17,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses a proxy by {@code HTTPS_PROXY}, {@code HTTP_PROXY} and {@code NO_PROXY}, with the rules
- * of Go, which etcd follows. It never looks up a name. Any thread.
+ * of Go, which etcd follows. It never looks up a name. Thread-safe.
  */
 public final class ProxyVariables {
     private static final Pattern URL =
             Pattern.compile(
                     "(?:(?<scheme>\\w+)://)?+(?:(?<user>[^:]*)(?::(?<password>.*))?@)?"
                             + "(?<host>[\\w.-]+|\\[[\\p{XDigit}:.]+])(?::(?<port>\\d{1,5}))?(?:/.*)?");
-    private static final Map<String, Integer> PORTS =
+    private static final Map<String, Integer> DEFAULT_PORTS =
             Map.of("http", 80, "https", 443, "socks5", 1080, "socks5h", 1080);
     private static final Pattern WITH_PORT = Pattern.compile("([^:]+|\\[.+]):(\\d*)");
     private static final Pattern NETWORK = Pattern.compile("(.+)/(\\d{1,3})");
@@ -55,14 +55,15 @@ public final class ProxyVariables {
     /**
      * The proxy for a server, or null for a direct connection.
      *
-     * @param isSecure whether the connection has TLS, which makes {@code HTTPS_PROXY} count
-     * @throws IOException if the variable that counts has no URL of a proxy. Go would connect
-     *     directly and say nothing
+     * @param isSecure whether the connection has TLS, so that {@code HTTPS_PROXY} applies instead
+     *     of {@code HTTP_PROXY}
+     * @throws IOException if that variable's value is not the URL of a proxy. Go would silently
+     *     connect directly
      */
     public @Nullable Proxy proxyFor(boolean isSecure, String host, int port) throws IOException {
         String variable = spelling(isSecure ? "HTTPS_PROXY" : "HTTP_PROXY");
         String url = value(variable);
-        return url.isEmpty() || isExempt(bare(host), port) ? null : parse(variable, url);
+        return url.isEmpty() || isExempt(normalizedHost(host), port) ? null : parse(variable, url);
     }
 
     /** Whether the variable for this kind of connection is set. */
@@ -92,6 +93,10 @@ public final class ProxyVariables {
                 .anyMatch(entry -> covers(entry.strip(), host, address, port));
     }
 
+    /**
+     * Whether an entry of {@code NO_PROXY} matches a server. {@code address} is the host as an IP
+     * address, or null if the host is a name.
+     */
     private static boolean covers(
             String entry, String host, @Nullable InetAddress address, int port) {
         if (entry.equals("*")) {
@@ -109,7 +114,7 @@ public final class ProxyVariables {
         if (hasPort && !withPort.group(2).isEmpty() && !withPort.group(2).equals("" + port)) {
             return false;
         }
-        String name = bare(hasPort ? withPort.group(1) : entry);
+        String name = normalizedHost(hasPort ? withPort.group(1) : entry);
         if (address != null) {
             return address.equals(CertificateNames.address(name));
         }
@@ -119,19 +124,20 @@ public final class ProxyVariables {
                 : !domain.isEmpty() && (host.equals(domain) || host.endsWith("." + domain));
     }
 
+    /** Whether the address begins with the same {@code bits} bits as the network. */
     private static boolean isIn(
             @Nullable InetAddress address, @Nullable InetAddress network, int bits) {
         if (address == null || network == null || address.getClass() != network.getClass()) {
             return false;
         }
-        int rest = Byte.SIZE * network.getAddress().length - bits;
+        int hostBits = Byte.SIZE * network.getAddress().length - bits;
         BigInteger difference =
                 new BigInteger(1, address.getAddress())
                         .xor(new BigInteger(1, network.getAddress()));
-        return difference.bitLength() <= rest;
+        return difference.bitLength() <= hostBits;
     }
 
-    private static String bare(String host) {
+    private static String normalizedHost(String host) {
         return host.replaceAll("^\\[|]$", "").toLowerCase(Locale.ROOT);
     }
 
@@ -139,27 +145,30 @@ public final class ProxyVariables {
         Matcher url = URL.matcher(text);
         if (url.matches()) {
             String scheme = Objects.toString(url.group("scheme"), "http").toLowerCase(Locale.ROOT);
-            Integer usual = PORTS.get(scheme);
-            if (usual != null) {
-                int port = url.group("port") == null ? usual : Integer.parseInt(url.group("port"));
+            Integer defaultPort = DEFAULT_PORTS.get(scheme);
+            if (defaultPort != null) {
+                int port =
+                        url.group("port") == null
+                                ? defaultPort
+                                : Integer.parseInt(url.group("port"));
                 if (port <= 65_535) {
                     return new Proxy(
                             variable,
                             scheme,
-                            bare(url.group("host")),
+                            normalizedHost(url.group("host")),
                             port,
                             decode(url.group("user")),
                             decode(url.group("password")));
                 }
             }
         }
-        // Without the value, which may have a password.
+        // The message omits the value, which may contain a password.
         throw new IOException(variable + " must look like http://[USER:PASSWORD@]HOST[:PORT]");
     }
 
     /**
-     * Decodes the %-escapes in a user name or password. A plus sign is no blank here, and a lone %
-     * stays as it is.
+     * Decodes the %-escapes in a user name or password. A plus sign does not stand for a space
+     * here, and a lone % stays as it is.
      */
     private static String decode(@Nullable String text) {
         String escaped = Objects.toString(text, "").replaceAll("%(?!\\p{XDigit}{2})", "%25");

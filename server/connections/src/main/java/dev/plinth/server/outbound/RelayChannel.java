@@ -23,16 +23,18 @@ import org.jspecify.annotations.Nullable;
  * one type of channel for all servers. But one server may be behind a Unix socket, and another
  * behind a proxy.
  *
- * <p>It passes buffers on without copying them, and always reads.
+ * <p>It passes buffers on without copying them. Its socket reads all the time, whatever this
+ * channel's {@code autoRead} says.
  */
 final class RelayChannel extends AbstractChannel {
-    private static final ChannelMetadata METADATA = new ChannelMetadata(false);
+    private static final ChannelMetadata METADATA = new ChannelMetadata(/* hasDisconnect= */ false);
 
     private final Sockets sockets;
     private final BiConsumer<SocketAddress, @Nullable Throwable> outcome;
     private final ChannelConfig config =
             new DefaultChannelConfig(this) {
-                // Netty warns of unknown options. Those of the socket are set by Sockets.
+                // Accepts every option, because Netty would warn of unknown ones. Sockets sets the
+                // real socket's options.
                 @Override
                 public <T> boolean setOption(ChannelOption<T> option, T value) {
                     var _ = super.setOption(option, value);
@@ -44,10 +46,13 @@ final class RelayChannel extends AbstractChannel {
     private volatile boolean isOpen = true;
 
     /**
-     * @param outcome learns why connecting has failed, or null if it has not
+     * Creates a channel that has no socket yet.
+     *
+     * @param outcome receives the address of each attempt to connect, with its failure or with null
+     *     after a success
      */
     RelayChannel(Sockets sockets, BiConsumer<SocketAddress, @Nullable Throwable> outcome) {
-        super(null);
+        super(/* parent= */ null);
         this.sockets = sockets;
         this.outcome = outcome;
     }
@@ -86,6 +91,7 @@ final class RelayChannel extends AbstractChannel {
         }
     }
 
+    /** Passes the real socket's events to this channel's pipeline. */
     private final class FromSocket extends ChannelInboundHandlerAdapter {
         private final ChannelPromise connected;
 
@@ -112,7 +118,7 @@ final class RelayChannel extends AbstractChannel {
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext ctx) {
             if (ctx.channel().isWritable()) {
-                // Later, because this may be called from within doWrite.
+                // Resume in a separate task, because this may be called from within doWrite.
                 ctx.executor().execute(((Operations) unsafe())::resume);
             }
         }

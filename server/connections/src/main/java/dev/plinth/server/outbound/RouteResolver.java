@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the socket addresses, here called <i>ways</i>, through which a server can be reached: a
- * Unix socket, the addresses of its host, or a {@link Tunnel} through a proxy. Any thread.
+ * Unix socket, the addresses of its host, or a {@link Tunnel} through a proxy. Thread-safe.
  */
 public final class RouteResolver {
     /** Uses no proxy. */
@@ -33,20 +33,27 @@ public final class RouteResolver {
     private final ProxyVariables proxies;
     private final Lookup names;
 
-    /** Creates routes that follow the proxy variables of an environment. */
+    /**
+     * Creates a resolver that obeys the proxy variables in {@code environment}, and looks hosts up
+     * with {@code names}.
+     */
     public RouteResolver(Map<String, String> environment, Lookup names) {
         this.proxies = new ProxyVariables(environment);
         this.names = names;
     }
 
-    /** Follows the proxy variables of an environment, and asks the system for addresses. */
+    /**
+     * Creates a resolver that obeys the proxy variables in {@code environment}, and asks the system
+     * for addresses.
+     */
     public static RouteResolver of(Map<String, String> environment) {
         return new RouteResolver(environment, RouteResolver::addresses);
     }
 
     /**
-     * Asks the system for the addresses of a host, which may block. Unlike the C library, Go also
-     * finds a name with a final dot in the hosts file.
+     * Asks the system for the addresses of a host, which may block. If a name with a final dot is
+     * not found, this looks for it in the hosts file without the dot, as Go does and the C library
+     * does not.
      */
     public static InetAddress[] addresses(String host) throws UnknownHostException {
         try {
@@ -60,8 +67,8 @@ public final class RouteResolver {
         }
     }
 
-    private static InetAddress[] inHostsFile(String rooted) {
-        String name = rooted.substring(0, rooted.length() - 1).toLowerCase(Locale.ROOT);
+    private static InetAddress[] inHostsFile(String nameWithDot) {
+        String name = nameWithDot.substring(0, nameWithDot.length() - 1).toLowerCase(Locale.ROOT);
         HostsFileEntriesProvider hosts =
                 HostsFileEntriesProvider.parser()
                         .parseSilently(
@@ -73,19 +80,19 @@ public final class RouteResolver {
 
     /** Whether gRPC reaches a server by TCP, without a proxy. */
     public boolean isDirect(Endpoint server) {
-        return !server.isUnix() && proxyFor(server, true) == null;
+        return !server.isUnix() && proxyFor(server, /* isSecure= */ true) == null;
     }
 
     /** Whether gRPC may go through a proxy for some server. */
     boolean hasProxyForCalls() {
-        return proxies.namesProxy(true);
+        return proxies.namesProxy(/* isSecure= */ true);
     }
 
     /**
      * The proxy for a server; null for none.
      *
-     * @param isSecure whether {@code HTTPS_PROXY} counts instead of {@code HTTP_PROXY}. For gRPC it
-     *     always does
+     * @param isSecure whether to use {@code HTTPS_PROXY} instead of {@code HTTP_PROXY}. gRPC always
+     *     uses it, even without TLS
      */
     ProxyVariables.@Nullable Proxy proxyFor(Endpoint server, boolean isSecure) {
         try {
@@ -93,7 +100,7 @@ public final class RouteResolver {
                     ? null
                     : proxies.proxyFor(isSecure, server.host(), server.port());
         } catch (IOException _) {
-            // etcd works with a variable that names no proxy.
+            // Like etcd, connect directly if the variable's value is not the URL of a proxy.
             return null;
         }
     }
@@ -106,8 +113,8 @@ public final class RouteResolver {
     }
 
     /**
-     * The ways to a server, at least one. May block. A proxy gets the server's name, which only it
-     * may know.
+     * Returns the ways to a server, at least one. May block. With a proxy, only the proxy's name is
+     * looked up, because the server's name may be known only to the proxy.
      */
     List<SocketAddress> to(Endpoint server, ProxyVariables.@Nullable Proxy proxy)
             throws UnknownHostException {

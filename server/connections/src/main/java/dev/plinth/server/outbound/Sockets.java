@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Opens a socket to one of the addresses that {@link RouteResolver} finds: by TCP, to a Unix
- * socket, or through a proxy. Any thread.
+ * socket, or through a proxy. Thread-safe.
  *
  * @param tcp the type of TCP socket that suits the event loops
  * @param unix the type of Unix socket that suits them
@@ -40,24 +40,32 @@ public record Sockets(
      */
     @FunctionalInterface
     public interface SetUp {
-        /** An exception closes the connection. */
+        /** Adds the handlers. If it throws, the connection is closed. */
         void addHandlers(Channel connection) throws Exception;
     }
 
     /** Sockets for event loops that use Java's NIO selector. */
     public static Sockets ofSelector(int connectMillis) {
         return new Sockets(
-                NioSocketChannel.class, NioDomainSocketChannel.class, connectMillis, null);
+                NioSocketChannel.class,
+                NioDomainSocketChannel.class,
+                connectMillis,
+                /* source= */ null);
     }
 
-    /** Connects. Cancelling the future gives up. */
+    /**
+     * Connects to {@code way}, which is a TCP address, a Unix socket or a {@link Tunnel}.
+     * Cancelling the future ends the attempt.
+     */
     Future<Channel> open(SocketAddress way, EventLoop loop, SetUp setUp) {
         Promise<Channel> result = loop.newPromise();
-        SocketAddress first = way instanceof Tunnel tunnel ? tunnel.entrance() : way;
-        if (first instanceof InetSocketAddress host && host.isUnresolved()) {
-            // Netty would look it up on the event loop.
+        SocketAddress firstHop = way instanceof Tunnel tunnel ? tunnel.entrance() : way;
+        if (firstHop instanceof InetSocketAddress host && host.isUnresolved()) {
+            // Fail here, because Netty would look the name up on the event loop, and block it.
             return result.setFailure(
-                    named(way, new UnknownHostException(host.getHostString() + ": no such host")));
+                    withProxyNamed(
+                            way,
+                            new UnknownHostException(host.getHostString() + ": no such host")));
         }
         Bootstrap bootstrap =
                 new Bootstrap()
@@ -68,7 +76,7 @@ public record Sockets(
         ChannelFuture connecting = connect(bootstrap, way);
         connecting.addListener(done -> {
             if (!done.isSuccess()) {
-                result.tryFailure(named(way, done.cause()));
+                result.tryFailure(withProxyNamed(way, done.cause()));
             }
         });
         result.addListener(done -> {
@@ -91,12 +99,12 @@ public record Sockets(
                 .option(ChannelOption.TCP_NODELAY, true)
                 .option(ChannelOption.SO_KEEPALIVE, true);
         if (source != null) {
-            bootstrap.localAddress(source, 0);
+            bootstrap.localAddress(source, /* inetPort= */ 0);
         }
         return bootstrap.connect(way instanceof Tunnel tunnel ? tunnel.exit() : way);
     }
 
-    private static Throwable named(SocketAddress way, Throwable failure) {
+    private static Throwable withProxyNamed(SocketAddress way, Throwable failure) {
         return way instanceof Tunnel tunnel ? tunnel.failure(failure) : failure;
     }
 
@@ -149,7 +157,7 @@ public record Sockets(
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-            result.tryFailure(named(way, cause));
+            result.tryFailure(withProxyNamed(way, cause));
         }
     }
 }

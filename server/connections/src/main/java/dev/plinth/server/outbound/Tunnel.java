@@ -14,8 +14,9 @@ import org.jspecify.annotations.Nullable;
  * The address of a server that is reached through an HTTP or SOCKS5 proxy. Its <i>entrance</i> is
  * the proxy, and its <i>exit</i> the server.
  *
- * <p>Plain HTTP gets a tunnel too, although Go would let the proxy forward each request. A proxy's
- * own response could then be taken for a member's, and 403 tells a member that it was removed.
+ * <p>Plain HTTP gets a tunnel too, although Go would let the proxy forward each request. Without a
+ * tunnel, a proxy's own response could be taken for a member's. That is dangerous, because the
+ * status 403 tells a member that it was removed from the cluster.
  */
 final class Tunnel extends SocketAddress {
     private static final long serialVersionUID = 1L;
@@ -25,6 +26,8 @@ final class Tunnel extends SocketAddress {
     private final transient Endpoint server;
 
     /**
+     * Creates the address of {@code server} behind {@code proxy}.
+     *
      * @param entrance an address of the proxy
      */
     Tunnel(ProxyVariables.Proxy proxy, InetSocketAddress entrance, Endpoint server) {
@@ -37,7 +40,10 @@ final class Tunnel extends SocketAddress {
         return entrance;
     }
 
-    /** What to connect to, once the channel has the {@link #handler}. */
+    /**
+     * The server's unresolved address. The channel connects to it, and the {@link #handler}
+     * redirects that to the proxy.
+     */
     InetSocketAddress exit() {
         return InetSocketAddress.createUnresolved(server.host(), server.port());
     }
@@ -62,7 +68,7 @@ final class Tunnel extends SocketAddress {
 
     /** Names the proxy in a failure, which could otherwise be taken for one of the server. */
     static IOException failure(ProxyVariables.Proxy proxy, Endpoint server, Throwable cause) {
-        // Netty begins with "http, none, PROXY => SERVER, ".
+        // Remove the start of Netty's message, which is "http, none, PROXY => SERVER, ".
         String reason = String.valueOf(cause.getMessage()).replaceFirst("^.* => \\S+, ", "");
         return new IOException(
                 "cannot reach %s through the proxy %s: %s; to go without it, add %s to NO_PROXY"

@@ -50,7 +50,10 @@ final class LegacyKeyFormats {
         throw new InvalidKeySpecException("the key names none of P-256, P-384 and P-521");
     }
 
-    /** Puts a tag and a length before the content, all in hexadecimal. */
+    /**
+     * Makes a DER element: puts a tag and a length before the content, all in hexadecimal. DER puts
+     * {@code 81} before a length of 128 to 255.
+     */
     private static String element(String tag, String content) throws InvalidKeySpecException {
         int length = content.length() / 2;
         if (length > 0xFF) {
@@ -62,7 +65,10 @@ final class LegacyKeyFormats {
                 + content;
     }
 
-    /** The JDK's RSA factory translates keys that say that they are in PKCS #1. */
+    /**
+     * Presents PKCS #1 bytes as a key, which the JDK's RSA factory can then translate. The records
+     * below name their component {@code getEncoded} to implement that method.
+     */
     private interface Pkcs1 extends java.security.Key {
         @Override
         default String getAlgorithm() {

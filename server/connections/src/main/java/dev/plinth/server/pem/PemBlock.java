@@ -21,7 +21,7 @@ record PemBlock(String label, boolean isEncrypted, byte[] content) {
     private static final String BEGIN = "-----BEGIN ";
     private static final String DASHES = "-----";
 
-    /** Editors on Windows begin a file with these bytes. */
+    /** The three bytes with which editors on Windows begin a UTF-8 file. */
     private static final String BYTE_ORDER_MARK = "\u00EF\u00BB\u00BF";
 
     /** The intact blocks of a file, in their order. */
@@ -52,13 +52,14 @@ record PemBlock(String label, boolean isEncrypted, byte[] content) {
         boolean isEncrypted = label.startsWith("ENCRYPTED");
         StringBuilder base64 = new StringBuilder();
         for (String line : body) {
+            // Header lines such as "Proc-Type: 4,ENCRYPTED" may precede the content.
             if (base64.isEmpty() && line.contains(":")) {
                 isEncrypted |= line.contains("ENCRYPTED");
             } else {
                 base64.append(line.replace(" ", "").replace("\t", ""));
             }
         }
-        // The JDK's decoder would do without the padding.
+        // Refuse missing padding, as Go does. The JDK's decoder would accept it.
         if (base64.length() % 4 != 0) {
             return null;
         }

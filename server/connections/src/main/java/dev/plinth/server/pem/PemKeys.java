@@ -88,6 +88,9 @@ public final class PemKeys {
                         : "not a private key: " + blocks.getFirst().label());
     }
 
+    /**
+     * Returns the first block other than the curve parameters that openssl may write before a key.
+     */
     private static PemBlock publicBlock(byte[] pem) throws PemException {
         for (PemBlock block : PemBlock.all(pem)) {
             if (!block.label().equals("EC PARAMETERS")) {

@@ -1,5 +1,5 @@
 /**
- * Keys and certificates in PEM files. The JDK parses what is inside the blocks.
+ * Reads keys and certificates from PEM files. The JDK parses what is inside the blocks.
  *
  * <p>Everything is thread-safe.
  */

@@ -10,20 +10,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The trusted CAs. A CA does not have to be self-signed, and a certificate that is in the list
- * itself needs no issuer.
+ * The trusted CAs. A CA does not have to be self-signed, and a certificate that is itself among the
+ * trusted ones needs no issuer.
  *
- * @param file where they were read; null for those of the system
- * @param certificates those in the file
+ * @param file the CA file; null for the system's CAs
+ * @param certificates the certificates in the file; empty for the system's CAs
  */
 public record Authorities(@Nullable Path file, List<X509Certificate> certificates) {
     /** The CAs of the system, which are read when they are first needed. */
-    public static final Authorities SYSTEM = new Authorities(null, List.of());
+    public static final Authorities SYSTEM = new Authorities(/* file= */ null, List.of());
 
     /**
      * Parses the content of a CA file.
      *
-     * @throws GeneralSecurityException naming the file
+     * @throws GeneralSecurityException if the content is invalid; the message names the file
      */
     public static Authorities parse(Path file, byte[] content) throws GeneralSecurityException {
         try {

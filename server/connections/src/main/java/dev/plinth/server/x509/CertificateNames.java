@@ -23,13 +23,15 @@ import org.jspecify.annotations.Nullable;
  * @param addresses IP addresses
  */
 public record CertificateNames(String common, List<String> hosts, List<InetAddress> addresses) {
+    /** The object identifier of the extension subjectAltName. */
     static final String ALTERNATIVE_NAMES = "2.5.29.17";
 
+    // The numbers of two types of subject alternative names.
     private static final int DNS_NAME = 2;
     private static final int IP_ADDRESS = 7;
     private static final Pattern LABEL = Pattern.compile("\\w[\\w-]*");
 
-    /** The JDK would also take "1" or "10.1" for an address. */
+    /** Matches what may be an IP address: four numbers, or anything with a colon. */
     private static final Pattern ADDRESS = Pattern.compile("\\d+\\.\\d+\\.\\d+\\.\\d+|.*:.*");
 
     /** Reads the names. Fails if they are malformed. */
@@ -63,7 +65,7 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
     /** The last common name, which is the one that Go uses. */
     private static String common(X509Certificate certificate) throws NamingException {
         String found = "";
-        // From the most general to the most specific part, which is the order in the certificate.
+        // getRdns() returns the parts in the order of the certificate, the most general one first.
         for (Rdn part : new LdapName(certificate.getSubjectX500Principal().getName()).getRdns()) {
             Attribute names = part.toAttributes().get("CN");
             if (names != null && names.get(names.size() - 1) instanceof String name) {
@@ -117,8 +119,8 @@ public record CertificateNames(String common, List<String> hosts, List<InetAddre
     }
 
     /**
-     * Whether a DNS name of a certificate matches a host. A star stands for exactly one label, the
-     * first one. Malformed names only match themselves.
+     * Whether a DNS name of a certificate matches a host. A leading {@code *} stands for exactly
+     * one label of the host. Malformed names only match themselves.
      */
     private static boolean matches(String pattern, String host) {
         String wanted = host.endsWith(".") ? host.substring(0, host.length() - 1) : host;

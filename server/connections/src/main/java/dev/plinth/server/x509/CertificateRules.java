@@ -27,11 +27,11 @@ public final class CertificateRules {
     private static final String KEY_USAGE = "2.5.29.15";
     private static final String EXTENDED_KEY_USAGE = "2.5.29.37";
     private static final String ANY_PURPOSE = "2.5.29.37.0";
-    private static final int SIGNS_CERTIFICATES = 5;
+    private static final int KEY_CERT_SIGN_INDEX = 5;
     private static final int RSA_BITS_MIN = 1024;
     private static final int RSA_BITS_MAX = 8192;
 
-    private static final Set<String> UNDERSTOOD =
+    private static final Set<String> KNOWN_EXTENSIONS =
             Set.of(
                     KEY_USAGE,
                     EXTENDED_KEY_USAGE,
@@ -44,7 +44,7 @@ public final class CertificateRules {
                     "2.5.29.36", // policy constraints
                     "2.5.29.54"); // limit for "any policy"
 
-    private static final Set<String> SIGNATURES =
+    private static final Set<String> SIGNATURE_ALGORITHMS =
             Set.of(
                     "SHA256withRSA",
                     "SHA384withRSA",
@@ -72,10 +72,11 @@ public final class CertificateRules {
             throws RefusedCertificate {
         checkKey(certificate);
 
+        // Throws if the names are malformed.
         var _ = CertificateNames.of(certificate);
         Set<String> critical = certificate.getCriticalExtensionOIDs();
         for (String extension : critical == null ? Set.<String>of() : critical) {
-            if (!UNDERSTOOD.contains(extension)) {
+            if (!KNOWN_EXTENSIONS.contains(extension)) {
                 throw new RefusedCertificate(
                         "x509: unhandled critical extension " + extension, certificate);
             }
@@ -103,7 +104,8 @@ public final class CertificateRules {
                             key.getAlgorithm().equals("RSA")
                                     && rsa.getModulus().bitLength() >= RSA_BITS_MIN
                                     && rsa.getModulus().bitLength() <= RSA_BITS_MAX;
-                    // The JDK cannot verify signatures on the curves that Go does not know.
+                    // Curves need no check here: the JDK cannot verify signatures on those that Go
+                    // does not know.
                     case ECPublicKey _ -> true;
                     case EdECPublicKey edwards -> edwards.getParams().getName().equals("Ed25519");
                     default -> false;
@@ -145,12 +147,14 @@ public final class CertificateRules {
     /**
      * Checks that a certificate may issue others.
      *
-     * @param isRoot whether it is in the CA file, where version 1 is enough
-     * @param intermediates number of CAs below it
+     * @param isRoot whether it is a trusted CA. Such a CA may have an X.509 version before 3, which
+     *     has no basicConstraints
+     * @param intermediates number of CAs between it and the certificate that is being verified
      */
     static void checkIssuer(X509Certificate issuer, boolean isRoot, int intermediates)
             throws RefusedCertificate {
         boolean isOldRoot = isRoot && issuer.getVersion() < 3;
+        // getBasicConstraints() is the number of intermediates allowed, or -1 if this is no CA.
         if (!isOldRoot && issuer.getBasicConstraints() < 0) {
             throw notAuthorized("its basicConstraints lack CA:TRUE", issuer);
         }
@@ -175,7 +179,7 @@ public final class CertificateRules {
         }
         for (boolean isSet : usages) {
             if (isSet) {
-                return usages[SIGNS_CERTIFICATES];
+                return usages[KEY_CERT_SIGN_INDEX];
             }
         }
         return true;
@@ -186,10 +190,11 @@ public final class CertificateRules {
                 "x509: certificate is not authorized to sign other certificates: " + why, issuer);
     }
 
-    /** Whether the issuer's key has signed the certificate. Fails for a weak algorithm. */
+    /** Whether the issuer's key has signed the certificate. Throws if the algorithm is weak. */
     static boolean isSigned(X509Certificate certificate, X509Certificate issuer)
             throws RefusedCertificate {
-        if (!SIGNATURES.contains(certificate.getSigAlgName()) && !isUsualPss(certificate)) {
+        if (!SIGNATURE_ALGORITHMS.contains(certificate.getSigAlgName())
+                && !isUsualPss(certificate)) {
             throw new RefusedCertificate(
                     "x509: cannot verify signature: insecure algorithm "
                             + certificate.getSigAlgName(),
@@ -203,6 +208,10 @@ public final class CertificateRules {
         }
     }
 
+    /**
+     * Whether the signature is RSA-PSS in a form that Go accepts: the mask uses the same hash, and
+     * the salt has that hash's size.
+     */
     private static boolean isUsualPss(X509Certificate certificate) {
         byte[] encoded = certificate.getSigAlgParams();
         if (!certificate.getSigAlgName().equals("RSASSA-PSS") || encoded == null) {

@@ -33,9 +33,9 @@ final class ChainSearch {
     private final List<X509Certificate> intermediates;
     private final Purpose purpose;
     private final Instant now;
-    private int signatures;
+    private int signaturesChecked;
 
-    /** Why the first path that broke a rule did so. */
+    /** The first broken rule that the search has found. */
     private @Nullable RefusedCertificate refusal;
 
     /** The longest path so far. The issuer of its last certificate is the one that is missing. */
@@ -73,12 +73,12 @@ final class ChainSearch {
             longest = path;
         }
         for (X509Certificate root : roots) {
-            if (canFollow(path, root, true)) {
+            if (canFollow(path, root, /* isRoot= */ true)) {
                 return true;
             }
         }
         for (X509Certificate intermediate : intermediates) {
-            if (canFollow(path, intermediate, false)) {
+            if (canFollow(path, intermediate, /* isRoot= */ false)) {
                 List<X509Certificate> longer = new ArrayList<>(path);
                 longer.add(intermediate);
                 if (canComplete(longer)) {
@@ -103,16 +103,16 @@ final class ChainSearch {
             return false;
         }
         try {
-            signatures++;
-            if (signatures > SIGNATURES_MAX) {
+            signaturesChecked++;
+            if (signaturesChecked > SIGNATURES_MAX) {
                 throw new RefusedCertificate("x509: signature check attempts limit reached", last);
             }
-            // First, because it limits the size of the key.
+            // Check this before the signature, because it limits the size of the issuer's key.
             CertificateRules.checkValid(issuer, now);
             if (!CertificateRules.isSigned(last, issuer)) {
                 return false;
             }
-            CertificateRules.checkIssuer(issuer, isRoot, path.size() - 1);
+            CertificateRules.checkIssuer(issuer, isRoot, /* intermediates= */ path.size() - 1);
             CertificateRules.checkPurpose(issuer, purpose);
             checkNames(path, issuer);
             if (isRoot) {
@@ -125,6 +125,10 @@ final class ChainSearch {
         }
     }
 
+    /**
+     * Whether two certificates are for the same subject, key and names, so that a path with both
+     * would be a loop.
+     */
     private static boolean isSame(X509Certificate one, X509Certificate other) {
         return one.getSubjectX500Principal().equals(other.getSubjectX500Principal())
                 && one.getPublicKey().equals(other.getPublicKey())
@@ -146,13 +150,16 @@ final class ChainSearch {
     }
 
     /**
-     * For users of the Java client who do not have Bouncy Castle. The JDK is stricter: it also
-     * takes a common name for a host name, and applies constraints to subjects.
+     * Checks name constraints for users of the Java client who do not have Bouncy Castle. The JDK
+     * is stricter: it also takes a common name for a host name, and applies constraints to
+     * subjects.
      */
     private static void checkNamesWithJdk(List<X509Certificate> path, X509Certificate issuer)
             throws RefusedCertificate {
         byte[] wrapped = issuer.getExtensionValue(NAME_CONSTRAINTS);
-        // The JDK returns an octet string, but wants its content. Its parser rejects a wrong cut.
+        // getExtensionValue() returns a DER octet string, but the selector wants only its content.
+        // Skip the tag and the length, whose first byte, if its top bit is set, counts further
+        // length bytes.
         int header = wrapped[1] < 0 ? 2 + (wrapped[1] & 0x7F) : 2;
         X509CertSelector allowed = new X509CertSelector();
         try {
@@ -169,7 +176,10 @@ final class ChainSearch {
                 issuer);
     }
 
-    /** Policies only matter if a CA demands or maps them. That is rare, so the JDK decides. */
+    /**
+     * Checks the certificate policies of a path. They only matter if a CA demands or maps them.
+     * That is rare, so the JDK's validator decides.
+     */
     private void checkPolicies(List<X509Certificate> path, X509Certificate root)
             throws RefusedCertificate {
         if (path.stream()
@@ -179,7 +189,8 @@ final class ChainSearch {
             return;
         }
         try {
-            PKIXParameters parameters = new PKIXParameters(Set.of(new TrustAnchor(root, null)));
+            PKIXParameters parameters =
+                    new PKIXParameters(Set.of(new TrustAnchor(root, /* nameConstraints= */ null)));
             parameters.setRevocationEnabled(false);
             parameters.setPolicyQualifiersRejected(false);
             parameters.setDate(Date.from(now));

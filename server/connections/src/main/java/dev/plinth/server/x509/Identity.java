@@ -16,7 +16,7 @@ import java.util.function.Predicate;
 /**
  * A certificate with its private key.
  *
- * @param file where the certificates were read
+ * @param file the file from which the certificates were read
  * @param chain the certificate, then the others of its file in their order there
  */
 public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
@@ -25,19 +25,19 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
     /**
      * Parses the content of a certificate file and of its key file.
      *
-     * @throws GeneralSecurityException naming the unusable file
+     * @throws GeneralSecurityException if a file is unusable; the message names it
      */
     public static Identity parse(Path file, byte[] certificates, Path keyFile, byte[] key)
             throws GeneralSecurityException {
-        return parse(file, certificates, keyFile, key, _ -> false);
+        return parse(file, certificates, keyFile, key, /* isPair= */ _ -> false);
     }
 
     /**
      * Parses the files like the other {@code parse}, with a faster test of whether the key belongs
      * to the certificate.
      *
-     * @param isPair returns true only if the key belongs to the certificate; after false, the JDK
-     *     checks it
+     * @param isPair returns true only if the key belongs to the certificate; if it returns false,
+     *     this method runs its own slower test
      */
     public static Identity parse(
             Path file, byte[] certificates, Path keyFile, byte[] key, Predicate<Identity> isPair)
@@ -48,19 +48,19 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
         } catch (PemException e) {
             throw new GeneralSecurityException(file + ": " + e.getMessage(), e);
         }
-        PublicKey known = chain.getFirst().getPublicKey();
+        PublicKey publicKey = chain.getFirst().getPublicKey();
         String whose =
                 "%s, the first certificate in %s"
                         .formatted(CertificateNames.subject(chain.getFirst()), file);
-        if (!KEY_TYPES.contains(known.getAlgorithm())) {
+        if (!KEY_TYPES.contains(publicKey.getAlgorithm())) {
             throw new GeneralSecurityException(
                     "%s: keys of type %s are not supported; it is for %s"
-                            .formatted(keyFile, known.getAlgorithm(), whose));
+                            .formatted(keyFile, publicKey.getAlgorithm(), whose));
         }
         try {
-            PrivateKey secret = PemKeys.privateKey(key, known.getAlgorithm());
-            Identity identity = new Identity(file, chain, secret);
-            if (!isPair.test(identity) && !match(known, secret)) {
+            PrivateKey privateKey = PemKeys.privateKey(key, publicKey.getAlgorithm());
+            Identity identity = new Identity(file, chain, privateKey);
+            if (!isPair.test(identity) && !isKeyPair(publicKey, privateKey)) {
                 throw new GeneralSecurityException(
                         "tls: private key does not match public key: %s is not the key of %s"
                                 .formatted(keyFile, whose));
@@ -72,8 +72,8 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
         }
     }
 
-    private static boolean match(PublicKey known, PrivateKey secret) {
-        if (known instanceof RSAKey one && secret instanceof RSAKey other) {
+    private static boolean isKeyPair(PublicKey publicKey, PrivateKey privateKey) {
+        if (publicKey instanceof RSAKey one && privateKey instanceof RSAKey other) {
             // Comparing the moduli is enough. A test signature would take a new process a tenth of
             // a second.
             return one.getModulus().equals(other.getModulus());
@@ -81,10 +81,10 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
         try {
             Signature signature =
                     Signature.getInstance(
-                            known.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "EdDSA");
-            signature.initSign(secret);
+                            publicKey.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "EdDSA");
+            signature.initSign(privateKey);
             byte[] signed = signature.sign();
-            signature.initVerify(known);
+            signature.initVerify(publicKey);
             return signature.verify(signed);
         } catch (GeneralSecurityException _) {
             return false;
@@ -95,7 +95,7 @@ public record Identity(Path file, List<X509Certificate> chain, PrivateKey key) {
         return chain.getFirst();
     }
 
-    /** Subject and file, for messages. Never the key. */
+    /** Returns the subject and the file, for messages. It never includes the key. */
     @Override
     public String toString() {
         return CertificateNames.subject(certificate()) + " in " + file;

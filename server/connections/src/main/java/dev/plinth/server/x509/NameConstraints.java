@@ -72,7 +72,11 @@ final class NameConstraints {
         return names == null ? List.of() : List.of(GeneralNames.getInstance(names).getNames());
     }
 
-    /** Constraints of other types are ignored, unless the CA has marked them as critical. */
+    /**
+     * Returns the constraints whose type is in {@link #TYPES}. Each is a <i>base</i>: the domain,
+     * network or mailbox that it permits or excludes. Other types are ignored, or refused if the CA
+     * has marked the extension as critical.
+     */
     private static List<GeneralName> bases(X509Certificate issuer, GeneralSubtree @Nullable [] all)
             throws RefusedCertificate {
         List<GeneralName> bases =
@@ -94,8 +98,8 @@ final class NameConstraints {
     }
 
     /**
-     * Like {@link #isIn}, but also true for a wildcard if just one of the hosts that it stands for
-     * is within the constraint. This is the test for excluded names.
+     * Like {@link #isIn}, but also true for a wildcard if at least one of the hosts that it stands
+     * for is within the constraint. This is the test for excluded names.
      */
     private static boolean mayBeIn(GeneralName name, GeneralName base) {
         if (name.getTagNo() == GeneralName.dNSName && string(name).startsWith("*.")) {
@@ -116,7 +120,10 @@ final class NameConstraints {
         };
     }
 
-    /** "a.b" stands for itself and its subdomains, ".a.b" for the subdomains only. */
+    /**
+     * Whether the host is in the domain. The domain "a.b" stands for itself and its subdomains,
+     * ".a.b" for the subdomains only.
+     */
     private static boolean isInDomain(String host, String domain) {
         if (Arrays.asList(host.split("\\.", -1)).contains("") || !host.matches("[!-~]+")) {
             throw new IllegalArgumentException(host);
@@ -131,7 +138,7 @@ final class NameConstraints {
                 || name.endsWith(base.startsWith(".") ? base : "." + base);
     }
 
-    /** A network is an address followed by its mask. */
+    /** Whether the address is in the network, whose bytes are an address followed by a mask. */
     private static boolean isInNetwork(byte[] address, byte[] network) {
         if (network.length != 2 * address.length) {
             return false;
@@ -144,12 +151,16 @@ final class NameConstraints {
         return true;
     }
 
-    /** Quotes and escapes would give one mailbox several spellings, so they are refused. */
+    /**
+     * Whether a mailbox matches a base, which is a mailbox or a domain. A mailbox with quotes or
+     * escapes is refused, because they would give it several spellings.
+     */
     private static boolean isMailboxIn(String mailbox, String base) {
         if (!mailbox.matches("[^@\"\\\\]+@[^@]+")) {
             throw new IllegalArgumentException(mailbox);
         }
         int at = mailbox.indexOf('@');
+        // The part before the at sign must match in case too.
         return base.contains("@")
                 ? mailbox.equalsIgnoreCase(base) && base.startsWith(mailbox.substring(0, at))
                 : isInDomain(mailbox.substring(at + 1), base);

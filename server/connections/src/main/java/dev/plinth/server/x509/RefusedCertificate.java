@@ -18,11 +18,12 @@ public final class RefusedCertificate extends CertificateException {
     }
 
     private RefusedCertificate(String message) {
-        // The names in it come from a stranger, and end up on a terminal.
+        // Replace control characters: the names in the message come from a stranger, and end up on
+        // a terminal.
         super(message.replaceAll("\\p{Cc}", "?"));
     }
 
-    /** The same refusal with more details at the end. */
+    /** Returns the same refusal with more details at the end of its message. */
     public RefusedCertificate adding(String details) {
         return new RefusedCertificate(getMessage() + details);
     }

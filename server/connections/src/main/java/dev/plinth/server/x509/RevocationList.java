@@ -13,9 +13,9 @@ import java.security.cert.X509CRL;
 import java.security.cert.X509Certificate;
 
 /**
- * Revoked serial numbers, read from the file for each connection. As in etcd, only the numbers
- * count: the list's signature, issuer and expiry are not checked. If the list is unreadable, all
- * certificates are rejected.
+ * A certificate revocation list, which is read from its file for each connection. As in etcd, only
+ * the serial numbers count: the list's signature, issuer and expiry are not checked. If the list is
+ * unreadable, all certificates are rejected.
  *
  * @param file the list, as PEM or DER
  */

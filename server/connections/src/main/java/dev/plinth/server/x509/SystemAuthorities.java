@@ -15,8 +15,9 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
 /**
- * The CAs that count if no file is given: those of the Java runtime, and those of the operating
- * system, where etcd looks. A program that has chosen its own trust store gets only that.
+ * The CAs that are trusted if no CA file is given: those of the Java runtime, and those of the
+ * operating system, which are the ones that etcd trusts. A program that has chosen its own trust
+ * store gets only that.
  */
 final class SystemAuthorities {
     /** The bundles of Debian, Red Hat, SUSE and Alpine. */
@@ -50,7 +51,8 @@ final class SystemAuthorities {
                 }
             }
         } catch (GeneralSecurityException _) {
-            // Then they are not trusted, and each refusal says where we looked.
+            // Go on without the runtime's CAs. Each refusal of a certificate says which CAs were
+            // used.
         }
         return List.of();
     }
@@ -61,7 +63,7 @@ final class SystemAuthorities {
             try {
                 return PemKeys.certificates(CredentialFiles.read(Path.of(bundle)));
             } catch (IOException | PemException _) {
-                // Another distribution.
+                // The bundle is missing or unusable, as on another distribution. Try the next one.
             }
         }
         return List.of();

@@ -1,6 +1,6 @@
 /**
- * Which certificates are accepted. The verdicts are those of Go, and so of etcd and etcdctl. The
- * JDK's own differ in both directions.
+ * Decides which certificates are accepted, by the rules of Go and thus of etcd and etcdctl. The
+ * JDK's own rules accept some that Go refuses, and refuse some that Go accepts.
  *
  * <p>{@link dev.plinth.server.x509.Authorities} verifies chains. The JDK parses certificates and
  * checks signatures. Bouncy Castle parses name constraints, and is only loaded for a CA that has

@@ -20,7 +20,8 @@ public interface Agent {
 
     /**
      * Whether the turns that {@link #idleNanosMax} asks for may be delayed by seconds when many
-     * stores of the process want such turns. Return true only if no client's call waits for them.
+     * stores of the process (the main store and the keyspaces) want such turns. Return true only if
+     * no client's call waits for these turns.
      */
     default boolean mayBeLate() {
         return false;

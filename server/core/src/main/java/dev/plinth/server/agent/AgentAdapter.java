@@ -5,10 +5,11 @@ import java.util.function.LongSupplier;
 import java.util.function.LongToIntFunction;
 
 /**
- * Makes an agent, which a thread can run, of a component whose {@code doWork} expects the current
- * time. Like an agent's, it returns the amount of work done.
+ * Wraps a component whose {@code doWork} takes the current time as an {@link Agent}, so that a
+ * thread can run it.
  *
- * @param turn the component's {@code doWork}
+ * @param turn the component's {@code doWork}; it gets the monotonic time in nanoseconds, and
+ *     returns the amount of work done
  * @param idleNanos the longest pause when there is no work
  */
 public record AgentAdapter(String name, LongToIntFunction turn, Clock clock, LongSupplier idleNanos)

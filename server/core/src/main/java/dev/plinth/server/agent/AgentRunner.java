@@ -1,13 +1,18 @@
 package dev.plinth.server.agent;
 
-/** Gives the agents of one member their turns, and learns of their failures. */
+/**
+ * Gives the agents of one member their turns, and learns of their failures. An agent is the body of
+ * a loop, and a turn is one call of its {@link Agent#doWork}.
+ */
 public interface AgentRunner {
     /** What an agent's turns do. Where agents share threads, each kind has threads of its own. */
     enum Work {
         RAFT,
         LOG,
         APPLY,
+        /** Background work on files, such as flushing the database and compacting it. */
         COMMIT,
+        /** Other background work, such as periodic tasks and watchers that are behind. */
         UPKEEP
     }
 
@@ -23,11 +28,12 @@ public interface AgentRunner {
         void close();
     }
 
-    /** The agent has no turn before {@link Driver#start}. */
+    /** Creates the driver of an agent. The agent has no turn before {@link Driver#start}. */
     Driver drive(Agent agent, Work work);
 
     /**
-     * An event loop runs no inline turn of these agents while this many tasks wait in its queue.
+     * Returns how many waiting tasks make a socket's event loop too busy to run a turn in place of
+     * the agent's own thread. The default sets no limit.
      */
     default int socketTasksMax() {
         return Integer.MAX_VALUE;

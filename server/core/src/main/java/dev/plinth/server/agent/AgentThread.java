@@ -8,8 +8,9 @@ import java.util.concurrent.locks.LockSupport;
  *
  * <p>Waking costs a volatile read unless the thread is parked. Wake-ups cannot be lost: the thread
  * sets {@code isParked} before its last look at the queues, and producers enqueue before they read
- * the flag. The thread also checks the flag again just before parking. If the agent has waited for
- * a lock in either of its methods, that wait may have consumed the permit of a wake-up.
+ * the flag. The thread also checks the flag again just before parking. That is needed because
+ * {@code doWork} or {@code idleNanosMax} may have waited for a lock, and that wait may have
+ * consumed the permit of {@code LockSupport.unpark}.
  */
 public final class AgentThread implements AgentRunner.Driver {
     /** Handles the failure of an agent. It must keep its member from writing any more. */
@@ -74,16 +75,16 @@ public final class AgentThread implements AgentRunner.Driver {
 
     private void run() {
         try {
-            int empty = 0;
+            int emptyTurns = 0;
             while (!isStopping) {
                 if (agent.doWork() > 0) {
-                    empty = 0;
-                } else if (empty < spins) {
-                    empty++;
+                    emptyTurns = 0;
+                } else if (emptyTurns < spins) {
+                    emptyTurns++;
                     Thread.onSpinWait();
                 } else {
                     park();
-                    empty = 0;
+                    emptyTurns = 0;
                 }
             }
         } catch (Throwable cause) {
@@ -91,6 +92,7 @@ public final class AgentThread implements AgentRunner.Driver {
         }
     }
 
+    /** Runs one more turn with {@code isParked} set, and parks unless that turn finds work. */
     private void park() {
         isParked = true;
         long idleNanos = agent.doWork() == 0 ? Math.max(1, agent.idleNanosMax()) : 0;

@@ -1,11 +1,12 @@
 package dev.plinth.server.agent;
 
 /**
- * Makes sure that an agent has another turn. Call one of these methods after you have queued work
- * for the agent.
+ * Makes sure that an agent (one of the member's loops) has another turn, which is one call of
+ * {@link Agent#doWork}. Call one of these methods after you have queued work for the agent.
  *
  * <p>A turn is often shorter than a switch to the agent's thread, so the {@code run} methods allow
- * another thread to run it. An implementation may always wake the agent's thread instead.
+ * another thread to run it. An implementation may always wake the agent's thread instead, as the
+ * defaults do. A <em>short turn</em> does only work that never blocks.
  */
 @FunctionalInterface
 public interface AgentWaker {
@@ -31,8 +32,8 @@ public interface AgentWaker {
     }
 
     /**
-     * May run an ordinary turn within this call, which can wait for a disk. If that turn throws, so
-     * does this method.
+     * May run an ordinary turn within this call, so the caller may have to wait for a disk. If that
+     * turn throws, so does this method.
      */
     default void runBlocking() {
         wake();

@@ -20,7 +20,7 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
     private final IntSupplier ordinaryTurn;
     private final AtomicBoolean isLocked = new AtomicBoolean();
     private final AtomicBoolean isDue = new AtomicBoolean();
-    private volatile Runnable ownThread = () -> {};
+    private volatile Runnable wakeOwnThread = () -> {};
     private volatile boolean isStopped;
 
     public CallerRunsAgent(Agent agent) {
@@ -30,7 +30,7 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
 
     /** Sets what wakes the agent's own thread. Call this before the first turn. */
     public void wakeWith(Runnable waker) {
-        ownThread = waker;
+        wakeOwnThread = waker;
     }
 
     @Override
@@ -63,7 +63,7 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
 
     @Override
     public void wake() {
-        ownThread.run();
+        wakeOwnThread.run();
     }
 
     @Override
@@ -72,7 +72,8 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
     }
 
     /**
-     * Repeats the turn on this thread until it finds no work, unless another thread has the lock.
+     * Repeats the turn on this thread until it finds no work, at most {@link #INLINE_TURNS_MAX}
+     * times. Runs no turn if another thread has the lock.
      *
      * @param turn returns the amount of work done, like {@link Agent#doWork}
      */
@@ -86,6 +87,7 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
                     return;
                 }
             }
+            // Work may be left, so make unlock() wake the agent's own thread.
             isDue.set(true);
         } finally {
             unlock();
@@ -119,7 +121,8 @@ public final class CallerRunsAgent implements Agent, AgentWaker {
         if (isStopped) {
             return 0;
         }
-        // Reading the flag makes the work of those who have set it visible to this turn.
+        // getAndSet also reads the flag, which lets this turn see the work of the threads that set
+        // it.
         var _ = isDue.getAndSet(false);
         try {
             return turn.getAsInt();

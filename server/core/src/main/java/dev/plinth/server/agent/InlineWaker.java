@@ -9,9 +9,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntSupplier;
 
 /**
- * The waker of an agent that has short turns, which never block and so may run on an event loop.
- * The loop runs such a turn after it has read from all of its connections, so one turn takes
- * everything that has arrived.
+ * Wakes an agent, or runs one of its short turns on the caller's thread or an event loop. A short
+ * turn is a variant of {@link Agent#doWork} that never blocks. An event loop runs such a turn after
+ * it has read from all of its connections, so one turn takes everything that has arrived.
  */
 public final class InlineWaker implements AgentWaker {
     private final CallerRunsAgent agent;
@@ -95,7 +95,8 @@ public final class InlineWaker implements AgentWaker {
             if (isScheduled.getAndSet(true) || (hasRoom() && trySubmit())) {
                 return;
             }
-            // The wake-up comes last, so it also serves those who have seen the flag meanwhile.
+            // Wake only after clearing the flag: other threads may have found it set and returned,
+            // and this wake-up must cover their work too.
             isScheduled.set(false);
             wake();
         }

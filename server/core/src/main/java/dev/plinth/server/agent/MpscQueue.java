@@ -33,10 +33,12 @@ public final class MpscQueue<T> {
     /** Has room for twice the capacity, so that two laps never share a chunk. */
     private final AtomicReferenceArray<@Nullable Object @Nullable []> chunks;
 
-    /** A chunk without elements. */
+    /** An empty chunk that is kept for reuse, or null. */
     private final AtomicReference<@Nullable Object @Nullable []> spare = new AtomicReference<>();
 
-    private final int size;
+    /** How many elements the queue can hold; a power of two. */
+    private final int totalSlots;
+
     private final int chunkShift;
     private final int slotMask;
     private final int chunkMask;
@@ -45,11 +47,11 @@ public final class MpscQueue<T> {
 
     /** Creates a queue for at least {@code capacity} elements, rounded up to a power of two. */
     public MpscQueue(int capacity) {
-        size = Integer.highestOneBit(Math.max(2, capacity - 1)) << 1;
-        int chunkSlots = Math.min(size, CHUNK_SLOTS_MAX);
+        totalSlots = Integer.highestOneBit(Math.max(2, capacity - 1)) << 1;
+        int chunkSlots = Math.min(totalSlots, CHUNK_SLOTS_MAX);
         chunkShift = Integer.numberOfTrailingZeros(chunkSlots);
         slotMask = chunkSlots - 1;
-        chunks = new AtomicReferenceArray<>(2 * (size / chunkSlots));
+        chunks = new AtomicReferenceArray<>(2 * (totalSlots / chunkSlots));
         chunkMask = chunks.length() - 1;
     }
 
@@ -58,7 +60,7 @@ public final class MpscQueue<T> {
         long claimed;
         do {
             claimed = tail.get();
-            if (claimed - consumed.get() >= size) {
+            if (claimed - consumed.get() >= totalSlots) {
                 return false;
             }
         } while (!tail.compareAndSet(claimed, claimed + 1));
@@ -70,10 +72,15 @@ public final class MpscQueue<T> {
         return true;
     }
 
+    /** Returns the index in {@code chunks} for a position, which counts all elements ever added. */
     private int placeOf(long position) {
         return (int) (position >>> chunkShift) & chunkMask;
     }
 
+    /**
+     * Puts an empty chunk at this index unless another producer was faster. Returns the chunk that
+     * is there now.
+     */
     private @Nullable Object[] addChunk(int place) {
         @Nullable Object[] chunk = spare.getAndSet(null);
         if (chunk == null) {

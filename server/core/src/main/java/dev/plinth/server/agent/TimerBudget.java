@@ -1,13 +1,17 @@
 package dev.plinth.server.agent;
 
 /**
- * Limits how often one kind of timer fires in all the stores of a process together. Without it, the
- * timers of hundreds of stores could take all of the processor, however little their clients ask
- * for. Within the budget, no timer is delayed. Beyond it, all of them fire less often. Any thread.
+ * Limits how often one kind of timer fires in all the stores of a process together: the main store
+ * and the keyspaces. Without it, the timers of hundreds of stores could take all of the processor,
+ * however little their clients ask for. Within the budget, no timer is delayed. Beyond it, all of
+ * them fire less often. Any thread.
  */
 public final class TimerBudget {
     private final long periodNanos;
+
+    /** The part of a period that one firing uses up. */
     private final long costNanos;
+
     private final long delayNanosMax;
 
     /** The timers that are booked have used the budget until this time. Guarded by this. */
@@ -25,10 +29,11 @@ public final class TimerBudget {
     }
 
     /**
-     * The budget for raft's ticks. Raft counts its timeouts in ticks, so they grow with the delay.
-     * A leader still ticks twice in an election timeout, because a follower may have no delay.
+     * Creates the budget for raft's ticks. Raft counts its timeouts in ticks, so they grow with the
+     * delay. The delay is limited so that a leader still ticks twice in an election timeout,
+     * because its followers' ticks may not be delayed at all.
      *
-     * @param groupsMax how many groups may tick at the full rate
+     * @param groupsMax how many raft groups may tick at the full rate
      */
     public static TimerBudget ofTicks(
             int groupsMax, long tickNanos, long electionNanos, long nowNanos) {
@@ -37,13 +42,14 @@ public final class TimerBudget {
     }
 
     /**
-     * Books a timer, and returns how long after that time it may fire.
+     * Books one firing of a timer, and returns by how many nanoseconds the caller must delay it.
      *
-     * @param nanos now, or up to a period later
+     * @param dueNanos when the timer is due: now, or up to a period later
      */
-    public synchronized long book(long nanos) {
-        long aheadNanos = Math.clamp(spentUntilNanos - nanos, -periodNanos, delayNanosMax);
-        spentUntilNanos = nanos + aheadNanos + costNanos;
+    public synchronized long book(long dueNanos) {
+        // Negative if budget is left. At most one period of unused budget is saved up.
+        long aheadNanos = Math.clamp(spentUntilNanos - dueNanos, -periodNanos, delayNanosMax);
+        spentUntilNanos = dueNanos + aheadNanos + costNanos;
         return Math.max(0, aheadNanos);
     }
 }

@@ -11,27 +11,31 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs small periodic tasks on one thread. If a task throws, the member stops, as for any agent.
  *
- * <p>One of many stores in a process {@linkplain #quiesceWhenIdle quiesces}: its tasks run
- * together, at most twice a second, and only twice a minute while nothing happens. Each store has
- * its own moment for that. Otherwise, all would shrink and delete their files at once after a
- * common load, which stalls the disk.
+ * <p>A process may have many stores (keyspaces), each with its own timers. Such a store calls
+ * {@link #quiesceWhenIdle}. Its tasks then run together, at most twice a second. While nothing
+ * happens, the store is <em>quiescent</em>, and they run only twice a minute. Each store has its
+ * own moment in the half minute for that. Otherwise, all stores would shrink and delete their files
+ * at once after a common load, which stalls the disk.
  *
  * <p>Add all tasks before starting the thread.
  */
 public final class Timers implements Agent {
+    /** In a store that may quiesce, tasks are due only at multiples of this time. */
     static final long STEP_NANOS = 500_000_000L;
 
-    /** How long after the last activity the rest begins. */
+    /** How long after the last activity the store becomes quiescent. */
     static final long AWAKE_NANOS = 5_000_000_000L;
 
-    /** How often the tasks of a store that is quiescent run at most. */
+    /** The time between two runs of the tasks while the store is quiescent. */
     public static final long QUIESCENT_NANOS = 30_000_000_000L;
 
     private static final class Task {
         private final long intervalNanos;
+
+        /** Returns true when the task is finished and must not run again. */
         private final BooleanSupplier work;
 
-        /** Whether it ends, and somebody waits for that. */
+        /** Whether {@link Timers#until} has added the task, so that somebody waits for its end. */
         private final boolean isAwaited;
 
         private long dueNanos;
@@ -49,14 +53,21 @@ public final class Timers implements Agent {
 
     private final List<LongSupplier> quiescenceLimits = new ArrayList<>();
     private final long startNanos;
+
+    /** When {@link #doWork} last saw activity. */
     private long activeNanos;
+
+    /** When a task last ran. */
     private long workedNanos;
+
+    /** The store's own moment in each half minute, counted from {@code startNanos}. */
     private long offsetNanos;
 
-    /** Null unless the tasks may quiesce. */
+    /** Wakes the thread that runs the tasks; null unless they may quiesce. */
     private volatile @Nullable Runnable waker;
 
-    // Each side writes its flag before it reads the other's, so no wake-up is lost.
+    // noteActivity sets the first flag, and idleNanosMax the second. Each then reads the other's
+    // flag, so no wake-up is lost.
     private volatile boolean hasActivity;
     private volatile boolean awaitsActivity;
 
@@ -71,6 +82,7 @@ public final class Timers implements Agent {
      * Lets the tasks quiesce while nobody calls {@link #noteActivity}.
      *
      * @param storeId chooses the store's moment in each half minute
+     * @param newWaker wakes the thread that runs the tasks
      */
     public void quiesceWhenIdle(long storeId, Runnable newWaker) {
         offsetNanos = Math.floorMod(storeId, QUIESCENT_NANOS / STEP_NANOS) * STEP_NANOS;
@@ -78,7 +90,8 @@ public final class Timers implements Agent {
     }
 
     /**
-     * Whether {@link #quiesceWhenIdle} was called. Tasks then leave the network alone if they can.
+     * Whether {@link #quiesceWhenIdle} was called. Tasks should then send no messages that they can
+     * avoid, because those wake the other members.
      */
     public boolean mayQuiesce() {
         return waker != null;
@@ -111,12 +124,14 @@ public final class Timers implements Agent {
                     work.run();
                     return false;
                 };
-        tasks.add(new Task(intervalNanos, clock.monotonicNanos(), forEver, false));
+        tasks.add(new Task(intervalNanos, clock.monotonicNanos(), forEver, /* isAwaited= */ false));
     }
 
-    /** Like {@link #every}, until the task returns true. */
+    /**
+     * Runs the task like {@link #every}, until it returns true. No quiescence begins before that.
+     */
     public void until(long intervalNanos, BooleanSupplier work) {
-        tasks.add(new Task(intervalNanos, clock.monotonicNanos(), work, true));
+        tasks.add(new Task(intervalNanos, clock.monotonicNanos(), work, /* isAwaited= */ true));
     }
 
     @Override
@@ -147,17 +162,20 @@ public final class Timers implements Agent {
         return done;
     }
 
+    /** Returns when a task that has just run is due again. */
     private long nextNanos(Task task, long now) {
         if (!mayQuiesce()) {
             return now + task.intervalNanos;
         }
         if (task.intervalNanos == QUIESCENT_NANOS) {
+            // A half-minute task always runs at the store's own moment, also while it is active.
             return ownMomentAfter(now);
         }
         long lastStep = now - (now - startNanos) % STEP_NANOS;
         return lastStep + Math.ceilDiv(task.intervalNanos, STEP_NANOS) * STEP_NANOS;
     }
 
+    /** Returns the first time after {@code nanos} that is this store's moment in a half minute. */
     private long ownMomentAfter(long nanos) {
         return nanos
                 + QUIESCENT_NANOS
@@ -177,6 +195,7 @@ public final class Timers implements Agent {
         if (!mayQuiesce() || !(isQuiescent || isAwaited)) {
             return least;
         }
+        // Activity ends the quiescence and runs the awaited tasks, so it must wake the thread.
         awaitsActivity = true;
         if (hasActivity) {
             return 0;
@@ -184,6 +203,7 @@ public final class Timers implements Agent {
         return isQuiescent ? Math.max(least, quiescentNanos(now)) : least;
     }
 
+    /** Returns how long a quiescent store may sleep from now on. */
     private long quiescentNanos(long now) {
         long nanos = ownMomentAfter(workedNanos) - now;
         for (LongSupplier limit : quiescenceLimits) {

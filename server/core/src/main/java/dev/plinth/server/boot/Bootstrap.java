@@ -98,14 +98,15 @@ public final class Bootstrap {
                 isUsed ? "member" : "empty");
         new LifecycleLog(config, log).listeners();
         try {
-            return start(dir, null);
+            return start(dir, /* damage= */ null);
         } catch (StartException | RuntimeException e) {
             if (!config.steward().repairsItself() || !DamageException.isDamage(e)) {
                 throw e;
             }
             try {
-                // A new object, because this one's metrics still read the parts of the failed
-                // start.
+                // Start again with the damage's description, so that an extension can repair the
+                // files. Use a new object, because this one's metrics still read the parts of the
+                // failed start.
                 return new Bootstrap(config, clock, log, lifecycle, extensions, context)
                         .start(dir, String.valueOf(e.getMessage()));
             } catch (StartException refused) {
@@ -116,11 +117,14 @@ public final class Bootstrap {
     }
 
     /**
+     * Makes one attempt to start the member. If it fails, all that it has started is stopped again.
+     *
      * @param damage why the last attempt could not open the files; null for the first attempt
      */
     private RunningParts start(DataDir dir, @Nullable String damage) throws StartException {
         RunningParts parts = new RunningParts(log);
         LifecycleLog life = new LifecycleLog(config, log);
+        // Parts stop in the reverse order, so this writes the last log line of a shutdown.
         parts.onClose("last line", life::closed);
         try {
             SocketLoops sockets =
@@ -129,24 +133,28 @@ public final class Bootstrap {
                             config.listeners().reusePort(),
                             ThreadScheduling::urgently);
             parts.onClose("sockets", sockets);
+            // When this runs, the files are closed, so a process that takes over may open them.
             parts.onClose("successor", context.onFilesClosed()::run);
             SocketTable table = context.inheritance().sockets();
             parts.onClose("inherited sockets", table::closeUnclaimed);
             BoundPorts ports = new BoundPorts(config.listeners(), sockets, table);
             parts.onClose("ports", ports);
             ports.bind(dir.root());
-            // As in etcd, the ports for metrics open when the files are open.
+            // As in etcd, the ports for metrics open only when the files are open. For now, just
+            // check that they can be bound.
             PortCheck.check(
                     table.toBind(config.listeners().metrics()), config.listeners().reusePort());
             if (damage == null) {
                 new StorageCheck(new LinuxSystemView(disk), metrics, log).run(config);
-                life.settings(dir.hasWal());
+                life.settings(/* isRestart= */ dir.hasWal());
             }
             PeerPort peerPort = peerPort(sockets, ports, parts);
+            // In a take-over, this waits until the old process has closed its files.
             ClosedFiles closed = context.inheritance().release().await();
             StartPlan plan = extensions.plan(new Starting(disk, dir, damage, peerPort, ports));
+            // Null means a restart: the member has a log, and no extension plans another cluster.
             ClusterPlan cluster =
-                    plan.cluster() != null || dir.hasWal() ? plan.cluster() : plan(peerPort);
+                    plan.cluster() != null || dir.hasWal() ? plan.cluster() : planCluster(peerPort);
             dir.prepare();
             MemberContext memberContext =
                     new MemberContext(
@@ -158,6 +166,7 @@ public final class Bootstrap {
                             log);
             OpenedMember member =
                     open(memberContext, cluster, closed, sockets, ports, peerPort, parts);
+            // This is added last, so it writes the first log line of a shutdown.
             parts.onClose("first line", life::closing);
             context.onStarted().accept(member, sockets);
             return parts;
@@ -195,7 +204,9 @@ public final class Bootstrap {
     }
 
     /** Finds the members of the cluster that a member without a log founds or joins. */
-    private ClusterPlan plan(PeerPort peerPort) throws StartException {
+    private ClusterPlan planCluster(PeerPort peerPort) throws StartException {
+        // Close incoming peer connections meanwhile, or members that start together would wait for
+        // each other's responses.
         peerPort.turnAway();
         RemoteCluster remote = new RemoteCluster(new PeerHttp(peerPort.dialer()));
         ServerConfig found =
@@ -210,6 +221,11 @@ public final class Bootstrap {
                 : new NewCluster(found).plan(remote);
     }
 
+    /**
+     * Opens the files, and starts the member on them.
+     *
+     * @param plan the cluster to found or join; null for a restart
+     */
     private OpenedMember open(
             MemberContext memberContext,
             @Nullable ClusterPlan plan,
@@ -219,6 +235,7 @@ public final class Bootstrap {
             PeerPort peerPort,
             RunningParts parts)
             throws StartException {
+        // The old process's way of writing the log; null unless this is a take-over.
         WritePath inherited = closed.writePath();
         EngineOptions options = context.options();
         if (inherited != null) {
@@ -267,6 +284,7 @@ public final class Bootstrap {
                 && engine.backend().get().consistentIndex() == 0;
     }
 
+    /** What the extensions see of the member before its files are open. */
     private record Starting(
             Disk disk, DataDir dir, @Nullable String damage, PeerPort port, BoundPorts ports)
             implements StartingMember {

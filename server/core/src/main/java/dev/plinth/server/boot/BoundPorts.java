@@ -33,9 +33,12 @@ final class BoundPorts implements AutoCloseable {
     BoundPorts(ServerConfig.Listeners urls, SocketLoops loops, SocketTable table) {
         this.loops = loops;
         this.table = table;
-        peer = urls.peer().stream().map(url -> new Port(url, true)).toList();
-        client = urls.client().stream().map(url -> new Port(url, false)).toList();
-        clientHttp = urls.clientHttp().stream().map(url -> new Port(url, false)).toList();
+        peer = urls.peer().stream().map(url -> new Port(url, /* isForPeers= */ true)).toList();
+        client = urls.client().stream().map(url -> new Port(url, /* isForPeers= */ false)).toList();
+        clientHttp =
+                urls.clientHttp().stream()
+                        .map(url -> new Port(url, /* isForPeers= */ false))
+                        .toList();
     }
 
     /** The table of all listening sockets: these, and those that the member opens later. */
@@ -67,7 +70,8 @@ final class BoundPorts implements AutoCloseable {
      */
     void bind(Path dataDir) throws StartException {
         for (Port port : all()) {
-            if (!port.url.isUnix() || !waitsFor(dataDir, Path.of(port.url.host()))) {
+            if (!port.url.isUnix() || !mustBindLater(dataDir, Path.of(port.url.host()))) {
+                // The first call binds the socket.
                 var _ = port.socket();
             }
         }
@@ -80,7 +84,7 @@ final class BoundPorts implements AutoCloseable {
      * must fail on the lock of its data directory before it takes the file away from the running
      * one.
      */
-    private static boolean waitsFor(Path dataDir, Path file) {
+    private static boolean mustBindLater(Path dataDir, Path file) {
         if (!Files.exists(file)) {
             return !Files.exists(dataDir)
                     && AbsolutePath.of(file).startsWith(AbsolutePath.of(dataDir));
@@ -131,7 +135,7 @@ final class BoundPorts implements AutoCloseable {
             return socket;
         }
 
-        /** Closes each connection at once, until a listener takes over. */
+        /** Closes each connection at once, until a listener begins to accept on this socket. */
         synchronized void turnAway() {
             if (socket != null) {
                 socket.accept(ListeningSocket.Setup.CLOSE);

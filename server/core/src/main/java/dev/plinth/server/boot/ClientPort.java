@@ -74,25 +74,38 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private final BoundPorts ports;
     private final ListenerSecurity security;
     private final ExecutorService lookups;
+
+    /** The limit for all client ports together; null if there is none. */
     private final @Nullable ConnectionLimit connections;
+
     private final List<ClientListener> listeners = new ArrayList<>();
     private final List<HttpListener> httpListeners = new ArrayList<>();
 
     private final MemberRouter router = new MemberRouter();
     private final SharedServices shared;
 
+    /** The services of the main store, as opposed to a keyspace's. {@link #serve} creates them. */
     private final CompletableFuture<StoreServices> main = new CompletableFuture<>();
+
+    /** Any listener of {@code --listen-client-urls}; null until one has started. */
     private volatile @Nullable ClientListener ownListener;
+
     private final AtomicBoolean hasWarnedOfPeerPort = new AtomicBoolean();
+
+    /** Sees each request to a metrics port before the usual handler does. */
     private volatile MetricsHttp.Screen screen = MetricsHttp.Screen.NONE;
+
+    /** The unary gRPC methods that extensions have added. */
     private final Map<MethodDescriptor<StringValue, StringValue>, UnaryHandler.Method<StringValue>>
-            insightCalls = new LinkedHashMap<>();
+            addedCalls = new LinkedHashMap<>();
+
+    /** The server-streaming gRPC methods that extensions have added. */
     private final Map<MethodDescriptor<StringValue, ?>, ServerStreamHandler.Method<StringValue>>
             addedStreams = new LinkedHashMap<>();
 
-    // How many of the configured URLs accept connections.
-    private int ownListeners;
-    private int ownHttpListeners;
+    // How many of the configured client URLs and HTTP URLs have a listener so far.
+    private int startedListeners;
+    private int startedHttpListeners;
 
     private volatile boolean isClosed;
 
@@ -145,7 +158,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     /**
-     * The limit for all client ports together.
+     * Creates the limit for all client ports together; null if {@code filesMax} is unknown.
      *
      * @param filesMax how many files the process may open; 0 if unknown
      */
@@ -172,14 +185,14 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                                 most));
     }
 
-    /** Call this before {@link #serve}. */
+    /** Adds an extension's unary gRPC method. Call this before {@link #serve}. */
     synchronized void add(
             MethodDescriptor<StringValue, StringValue> method,
             UnaryHandler.Method<StringValue> handler) {
-        insightCalls.put(method, handler);
+        addedCalls.put(method, handler);
     }
 
-    /** Call this before {@link #serve}. */
+    /** Adds an extension's server-streaming gRPC method. Call this before {@link #serve}. */
     synchronized void addStream(
             MethodDescriptor<StringValue, ?> method,
             ServerStreamHandler.Method<StringValue> handler) {
@@ -190,7 +203,6 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     synchronized void serveMetrics(StatusEndpoints endpoints) throws StartException {
         for (ListenUrl url : config.listeners().metrics()) {
             if (!isClosed) {
-                // Probes must get a response even while clients use up their connections.
                 MetricsHttp http =
                         new MetricsHttp(
                                 endpoints,
@@ -202,12 +214,13 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                 } catch (IOException e) {
                     throw new StartException(PortCheck.failure(url, e), e);
                 }
+                // No connection limit: probes must get a response even while clients use up theirs.
                 httpListeners.add(
                         HttpListener.routed(
                                 socket,
                                 security.ofMetrics(url),
-                                Router.to(new Destination(null, http)),
-                                null));
+                                Router.to(new Destination(/* methods= */ null, http)),
+                                /* connections= */ null));
 
                 log.info("serving metrics", "address", url.text());
             }
@@ -217,8 +230,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     /**
      * Starts the listeners for clients.
      *
-     * @param beforeListening runs when only the connections are left to accept, and may wait for a
-     *     moment
+     * @param beforeListening runs when the services are ready, just before the ports accept
+     *     connections. It may wait for a moment
      */
     synchronized void serve(ServiceContext context, DiskWatchdog watchdog, Runnable beforeListening)
             throws StartException {
@@ -230,9 +243,9 @@ final class ClientPort implements ClientPorts, AutoCloseable {
                         new StoreServices.Store(
                                 context,
                                 watchdog,
-                                insightCalls,
+                                addedCalls,
                                 addedStreams,
-                                UnaryOperator.identity()));
+                                /* guard= */ UnaryOperator.identity()));
         var _ = store.startTimers();
         router.leadTo(store.destination());
         main.complete(store);
@@ -240,19 +253,20 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         listenOnOwnPorts(context.memory());
         boolean isSplit = !config.listeners().clientHttp().isEmpty();
         log.info("ready to serve client requests");
+        // One listener may serve two URLs: one with TLS and one without.
         for (ListenUrl url : config.listeners().client()) {
-            url.served().forEach(served -> tell(served, isSplit ? "grpc" : "grpc+http"));
+            url.served().forEach(served -> logServing(served, isSplit ? "grpc" : "grpc+http"));
         }
         for (ListenUrl url : config.listeners().clientHttp()) {
-            url.served().forEach(served -> tell(served, "http"));
+            url.served().forEach(served -> logServing(served, "http"));
         }
     }
 
     /** Starts the listeners of the configured client URLs, except for those that run already. */
     private void listenOnOwnPorts(MemoryBudget memory) throws StartException {
         boolean servesHttp = ports.clientHttp().isEmpty();
-        for (; ownListeners < ports.client().size(); ownListeners++) {
-            BoundPorts.Port port = ports.client().get(ownListeners);
+        for (; startedListeners < ports.client().size(); startedListeners++) {
+            BoundPorts.Port port = ports.client().get(startedListeners);
             ClientListener listener =
                     ClientListener.start(
                             port.socket(),
@@ -263,8 +277,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
             listeners.add(listener);
             ownListener = listener;
         }
-        for (; ownHttpListeners < ports.clientHttp().size(); ownHttpListeners++) {
-            BoundPorts.Port port = ports.clientHttp().get(ownHttpListeners);
+        for (; startedHttpListeners < ports.clientHttp().size(); startedHttpListeners++) {
+            BoundPorts.Port port = ports.clientHttp().get(startedHttpListeners);
             httpListeners.add(
                     HttpListener.routed(
                             port.socket(), security.of(port.url()), router, connections));
@@ -336,8 +350,9 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     /**
-     * Opens one more port. It binds without holding this object's lock. Each bind waits for an
-     * event loop, and {@link #serve} must not wait for the ports of hundreds of keyspaces.
+     * Opens one more port, for a keyspace. It binds without holding this object's lock. Each bind
+     * waits for an event loop, and {@link #serve} must not wait for the ports of hundreds of
+     * keyspaces.
      */
     @Override
     public AutoCloseable listen(ListenUrl url, Router chooser, MemoryBudget memory)
@@ -365,6 +380,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         };
     }
 
+    /** Starts a listener on the socket. Returns null if the member is stopping. */
     private synchronized @Nullable ClientListener acceptUnlessClosed(
             ListeningSocket socket, ListenUrl url, Router chooser, MemoryBudget memory) {
         if (isClosed) {
@@ -378,8 +394,9 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     /**
-     * Checks the port against the flags, because binding would not reveal every conflict: ports may
-     * be shared, and those for metrics open later.
+     * Returns why a keyspace cannot have this port, or null if it can. This checks the flags,
+     * because binding would not reveal every conflict: ports may be shared, and those for metrics
+     * open later.
      */
     @Override
     public @Nullable String portObstacle(int port) {
@@ -409,7 +426,7 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         return hasTls() && config.clients().tls().demandsCertificate();
     }
 
-    private void tell(ListenUrl url, String traffic) {
+    private void logServing(ListenUrl url, String traffic) {
         if (url.isSecure()) {
             log.info(
                     "serving client traffic securely",
@@ -427,7 +444,10 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         }
     }
 
-    /** Like in etcd, 0 means no limit. */
+    /**
+     * Returns the limit for concurrent calls on one connection. As in etcd, a flag of 0 means no
+     * limit.
+     */
     private int streamsMax() {
         long most = config.requests().concurrentStreamsMax();
         return most == 0 ? Integer.MAX_VALUE : (int) Math.min(most, Integer.MAX_VALUE);
@@ -465,8 +485,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     }
 
     /**
-     * Ends the clients' connections for a take-over. The listening sockets stay open, so new
-     * connections wait in the kernel for the next process.
+     * Ends the clients' connections, because a new process takes over the member. The listening
+     * sockets stay open, so new connections wait in the kernel for the next process.
      */
     private void handOver(List<ClientListener> open, List<HttpListener> openHttp) {
         ports.table().stopAccepting();
@@ -474,9 +494,12 @@ final class ClientPort implements ClientPorts, AutoCloseable {
         List<Channel> all = new ArrayList<>();
         open.forEach(listener -> all.addAll(listener.connections()));
         openHttp.forEach(listener -> all.addAll(listener.connections()));
-        int cut = ConnectionDrain.run(all, new SystemClock());
-        if (cut > 0) {
-            log.warn("hand-over: stopped waiting for running calls", "connections", cut);
+        int cutWithRunningCalls = ConnectionDrain.run(all, new SystemClock());
+        if (cutWithRunningCalls > 0) {
+            log.warn(
+                    "hand-over: stopped waiting for running calls",
+                    "connections",
+                    cutWithRunningCalls);
         }
         log.info("hand-over: ended the connections of clients", "connections", all.size());
     }
@@ -484,7 +507,8 @@ final class ClientPort implements ClientPorts, AutoCloseable {
     private void stop(List<ClientListener> open, List<HttpListener> openHttp) {
         openHttp.forEach(HttpListener::close);
         open.forEach(ClientListener::acceptNoMore);
-        // A member that was never ready has clients that still wait.
+        // If the member was never ready, these sockets have no listener, but clients may wait
+        // there.
         ports.client().forEach(BoundPorts.Port::close);
         ports.clientHttp().forEach(BoundPorts.Port::close);
         awaitCalls();

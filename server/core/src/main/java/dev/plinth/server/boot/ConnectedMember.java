@@ -68,19 +68,25 @@ public final class ConnectedMember {
     private final PeriodicTasks periodic;
     private final Timers timers;
 
+    /**
+     * Starts the loops, and creates the services and the periodic tasks.
+     *
+     * @param forClients limits what clients can do to the membership
+     * @param startAgain restarts the member, if a damaged database requires that
+     */
     ConnectedMember(
-            MemberAssembly wired,
+            MemberAssembly assembly,
             Peers peers,
             UnaryOperator<ClusterCalls> forClients,
             Runnable startAgain)
             throws StartException {
-        MemberContext context = wired.context;
+        MemberContext context = assembly.context;
         ServerConfig config = context.config();
         Clock clock = context.clock();
         Log log = context.log();
         long timeoutNanos = config.raft().requestTimeoutNanos();
-        engine = wired.engine();
-        MemberCore core = wired.core();
+        engine = assembly.engine();
+        MemberCore core = assembly.core();
         Consensus consensus = core.consensus();
         ConsensusMember local = consensus.member();
         PeerTransport transport = peers.transport();
@@ -88,17 +94,25 @@ public final class ConnectedMember {
         RemoteCluster remote = new RemoteCluster(PeerHttp.keepingConnections(peers.dialer()));
         CorruptionSchedule corruption =
                 new CorruptionSchedule(config, local, engine.store(), remote, log);
+        // A member that founds a cluster has initial peers, and one that joins has existing
+        // members.
         boolean isRestart = engine.peers().isEmpty() && engine.existing().isEmpty();
         corruption.checkStart(isRestart);
 
-        // The pools end after the loops, which still pass tasks to them.
-        CallThreads threads = wired.threads.calls().get();
+        // Create the pools before the loops, so that they stop after the loops, which pass tasks to
+        // them.
+        CallThreads threads = assembly.threads.calls().get();
         successorFinder =
                 new SuccessorFinder(local, transport, engine.alarms()::suspects, peers.fitToLead());
-        Consumer<Timers> damageMonitor =
+        Consumer<Timers> addDamageTasks =
                 new DamageSetup(context).watch(engine, core, successorFinder, startAgain);
-        loops = new Loops(clock, context.metrics(), wired.threads.agents(), wired.files().parts());
-        loops.start(engine, consensus, transport, wired.threads.sockets());
+        loops =
+                new Loops(
+                        clock,
+                        context.metrics(),
+                        assembly.threads.agents(),
+                        assembly.files().parts());
+        loops.start(engine, consensus, transport, assembly.threads.sockets());
 
         localLeases =
                 new LocalLeases(
@@ -116,7 +130,7 @@ public final class ConnectedMember {
                         new ForwardedPromotions(local, peers.dialer(), timeoutNanos, clock),
                         new PromotionMetrics(context.metrics()),
                         new ClusterOperations.Settings(config.cluster().isStrictReconfig(), clock));
-        RemoteCluster askedOnce = new RemoteCluster(new PeerHttp(peers.dialer()));
+        RemoteCluster remoteForUpgrades = new RemoteCluster(new PeerHttp(peers.dialer()));
         ClusterActions cluster =
                 new ClusterActions(
                         forClients.apply(members),
@@ -131,16 +145,19 @@ public final class ConnectedMember {
                         new Upgrades(
                                 local,
                                 other ->
-                                        askedOnce.highestVersion(
+                                        remoteForUpgrades.highestVersion(
                                                 other.peerUrls(), Upgrades.ASK_NANOS),
                                 threads.background(),
                                 log));
-        services = core.services(context, engine, cluster, threads, wired.passwords, wired.random);
+        services =
+                core.services(
+                        context, engine, cluster, threads, assembly.passwords, assembly.random);
 
+        // Registers a gauge for each state in which this store refuses valid calls.
         new MemberMetrics(context.metrics()).obstacles(services.state());
         periodic = new PeriodicTasks(context, engine, core.received(), services, remote);
         timers = periodic.timers(consensus, core.auth(), corruption);
-        damageMonitor.accept(timers);
+        addDamageTasks.accept(timers);
         SlowReadLog slowReads =
                 new SlowReadLog(
                         consensus::slowReadIndexes,
@@ -156,7 +173,7 @@ public final class ConnectedMember {
 
     /**
      * Puts this store's calls under the process's fair scheduler, with the name of the keyspace, or
-     * {@link Fairness#MAIN} for the main store. Call this before they are served.
+     * {@link Fairness#MAIN} for the main store. Call this before the calls are served.
      */
     public void share(Fairness fairness, String keyspace, RunningParts running) {
         services = services.sharing(fairness, keyspace);
@@ -172,7 +189,10 @@ public final class ConnectedMember {
         return loops;
     }
 
-    /** The periodic tasks of every store. They are not started, so the caller can add its own. */
+    /**
+     * The periodic tasks that the main store and keyspaces have alike. They are not started, so the
+     * caller can add its own.
+     */
     public Timers timers() {
         return timers;
     }
@@ -193,7 +213,11 @@ public final class ConnectedMember {
         return successorFinder;
     }
 
-    /** See {@link PeriodicTasks#addMainTasks}. */
+    /**
+     * Adds the periodic tasks that only the main store has.
+     *
+     * @param onReady runs once, when the cluster knows the member
+     */
     void addMainTasks(Runnable onReady) {
         periodic.addMainTasks(timers, onReady);
     }

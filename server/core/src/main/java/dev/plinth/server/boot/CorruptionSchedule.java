@@ -23,6 +23,9 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Decides when to compare the members' keys, based on flags and feature gates. */
 final class CorruptionSchedule {
+    /**
+     * After about this time, a store that may quiesce repeats a check although it has not changed.
+     */
     private static final long RECHECK_NANOS = TimeUnit.HOURS.toNanos(6);
 
     private interface Check {
@@ -108,7 +111,8 @@ final class CorruptionSchedule {
         } catch (MvccException e) {
             throw new StartException("initial corruption check: " + e.getMessage(), e);
         } catch (DatabaseException.Corrupted e) {
-            // No one gets data from that page, so the member may serve the rest.
+            // The hash has met a damaged page. Nobody gets data from that page, so the member may
+            // serve the rest.
             log.warn("skipped the initial corruption check", "error", e.getMessage());
         }
     }
@@ -141,7 +145,8 @@ final class CorruptionSchedule {
      * Runs a check periodically while this member is the leader. A check never runs twice at the
      * same time, but it does not wait for the other kind of check.
      *
-     * <p>A check wakes all members of a quiescent keyspace. So a store that may quiesce repeats a
+     * <p>An idle keyspace is <em>quiescent</em>: it sends no heartbeats, and runs its timers only
+     * twice a minute. A check would wake all its members. So a store that may quiesce repeats a
      * check of the same applied index only every few hours. It must repeat it at times, since a
      * member may have been away, or its files may have changed.
      */
@@ -149,6 +154,7 @@ final class CorruptionSchedule {
         AtomicBoolean isRunning = new AtomicBoolean();
         AtomicLong checkedIndex = new AtomicLong(-1);
         AtomicLong skipped = new AtomicLong();
+        // While the store is quiescent, the task runs at most once in QUIESCENT_NANOS.
         long skipsMax = RECHECK_NANOS / Math.max(intervalNanos, Timers.QUIESCENT_NANOS);
         timers.every(
                 intervalNanos,
@@ -175,8 +181,8 @@ final class CorruptionSchedule {
             // The member is stopping.
             Thread.currentThread().interrupt();
         } catch (DatabaseException.NotOpen _) {
-            // The member is stopping too. An interrupt does not end a hash, so the hash meets the
-            // closed database.
+            // This also means that the member is stopping. An interrupt does not end a hash, so the
+            // hash meets the closed database.
         } catch (MvccException | DatabaseException.Corrupted e) {
             log.warn("corruption check failed", "error", String.valueOf(e.getMessage()));
         } finally {

@@ -42,7 +42,10 @@ final class CrashLoopGuard {
     }
 
     private final ServerConfig config;
+
+    /** A file that describes the damage which made the last start fail. */
     private final MarkFile mark;
+
     private final Log log;
 
     CrashLoopGuard(ServerConfig config, Log log) {
@@ -59,7 +62,10 @@ final class CrashLoopGuard {
         this.log = log;
     }
 
-    /** Returns once the member runs. */
+    /**
+     * Starts the member, and returns once it runs. Only damage that an earlier start has met too
+     * leads to further attempts; other failures are thrown.
+     */
     RunningParts start(Attempt attempt) throws StartException {
         for (long pauseNanos = PAUSE_NANOS_MIN;
                 ;
@@ -81,7 +87,7 @@ final class CrashLoopGuard {
                         GoDuration.format(pauseNanos),
                         "remedy",
                         "replace this member, or restore a snapshot or a backup if it is the only one; see \"Damaged files\" in docs/operate/troubleshooting.md");
-                respondFor(pauseNanos);
+                serveProbesFor(pauseNanos);
             }
         }
     }
@@ -113,10 +119,13 @@ final class CrashLoopGuard {
     }
 
     /** Waits for this long, and meanwhile responds only to probes on the HTTP ports. */
-    private void respondFor(long nanos) throws StartException {
+    private void serveProbesFor(long nanos) throws StartException {
         try (RunningParts parts = new RunningParts(log)) {
             SocketLoops sockets =
-                    SocketLoops.open(1, config.listeners().reusePort(), ThreadScheduling::urgently);
+                    SocketLoops.open(
+                            /* loops= */ 1,
+                            config.listeners().reusePort(),
+                            ThreadScheduling::urgently);
             parts.onClose("sockets", sockets);
             ExecutorService lookups = Executors.newVirtualThreadPerTaskExecutor();
             parts.onClose("lookups", lookups::shutdownNow);
@@ -144,6 +153,7 @@ final class CrashLoopGuard {
             throws StartException {
         try {
             parts.onClose("socket file", () -> PortCheck.removeSocket(url, log));
+            // PortCheck.address also deletes a socket file that an earlier process has left.
             parts.onClose(
                     "http listener",
                     HttpListener.start(

@@ -71,6 +71,12 @@ final class DryRunStart {
         }
     }
 
+    /**
+     * Starts the member as in a take-over, waits until it is ready, and stops it. Returns the
+     * description of its closed log for the next start, if there is one.
+     *
+     * @param closed the result of the previous call; null for the first start
+     */
     private static @Nullable ClosedLog startAndStop(
             ServerConfig config, Disk disk, @Nullable ClosedLog closed, Clock clock)
             throws ConfigException,
@@ -86,9 +92,13 @@ final class DryRunStart {
         AtomicReference<@Nullable WriteAheadLog> wal = new AtomicReference<>();
         StartContext context =
                 new StartContext(
-                        disk, OPTIONS, inherited, (member, _) -> wal.set(member.wal()), () -> {});
-        Lifecycle lifecycle = new Lifecycle(silent, () -> {}, _ -> {});
-        Extensions extensions = Extensions.load(config, null, clock, silent);
+                        disk,
+                        OPTIONS,
+                        inherited,
+                        (member, _) -> wal.set(member.wal()),
+                        /* onFilesClosed= */ () -> {});
+        Lifecycle lifecycle = new Lifecycle(silent, /* halt= */ () -> {}, /* onServing= */ _ -> {});
+        Extensions extensions = Extensions.load(config, /* environment= */ null, clock, silent);
         try (RunningParts _ =
                 new Bootstrap(config, clock, silent, lifecycle, extensions, context).start()) {
             lifecycle.serving().get(SERVING_SECONDS, TimeUnit.SECONDS);

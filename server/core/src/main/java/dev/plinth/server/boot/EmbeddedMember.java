@@ -68,7 +68,7 @@ public final class EmbeddedMember implements AutoCloseable {
     }
 
     /**
-     * Like the method above, but tells why the member has ended.
+     * Starts a member like the method above, and tells {@code onEnd} why the member has ended.
      *
      * @param onEnd called at most once, on one of the member's threads, and not after {@link
      *     #close} unless the member fails while it closes
@@ -79,7 +79,7 @@ public final class EmbeddedMember implements AutoCloseable {
         return start(flags, new SystemClock(), sink, onEnd);
     }
 
-    /** Like the method above, with the caller's clock. */
+    /** Starts a member like the method above, with the caller's clock. */
     static EmbeddedMember start(List<String> flags, Clock clock, LogSink sink, Consumer<End> onEnd)
             throws StartException {
         ServerConfig config;
@@ -98,7 +98,7 @@ public final class EmbeddedMember implements AutoCloseable {
         Log log = new Log(sink, "");
         Extensions extensions;
         try {
-            extensions = Extensions.load(config, null, clock, log);
+            extensions = Extensions.load(config, /* environment= */ null, clock, log);
         } catch (ConfigException e) {
             throw new StartException(String.valueOf(e.getMessage()), e);
         }
@@ -110,7 +110,7 @@ public final class EmbeddedMember implements AutoCloseable {
                     }
                 };
         // An embedded member does not notify systemd, because the process belongs to the program.
-        Lifecycle lifecycle = new Lifecycle(log, fail, _ -> {});
+        Lifecycle lifecycle = new Lifecycle(log, fail, /* onServing= */ _ -> {});
         RunningParts parts =
                 new Bootstrap(
                                 config,
@@ -121,7 +121,8 @@ public final class EmbeddedMember implements AutoCloseable {
                                 StartContext.ofEmbedded(log))
                         .start();
         EmbeddedMember member = new EmbeddedMember(parts, lifecycle);
-        // On a new thread, because the member's own threads end while it closes.
+        // If the member stops by itself, close it on a new thread, because its own threads end
+        // while it closes.
         var _ =
                 lifecycle
                         .stopped()
@@ -150,6 +151,9 @@ public final class EmbeddedMember implements AutoCloseable {
      * Closes a member that has stopped by itself, and tells the program. A member that has already
      * failed is left open: nothing more may be written then, so the program decides when to close
      * it.
+     *
+     * @param code the exit code that a standalone server would have; 0 if the member was removed
+     * @param hasEnded set by whoever calls {@code onEnd}, so that it is called only once
      */
     private void closeItself(int code, AtomicBoolean hasEnded, Consumer<End> onEnd) {
         boolean isFirst = !isClosing && hasEnded.compareAndSet(false, true);

@@ -22,7 +22,10 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** The extensions on the class path that the flags ask for. Each call goes to all of them. */
+/**
+ * Combines the extensions that are on the class path and that the flags ask for. An extension is an
+ * optional feature, such as the backup. Each call goes to all of them.
+ */
 final class Extensions implements MemberExtension {
     private final List<MemberExtension> all;
 
@@ -78,7 +81,7 @@ final class Extensions implements MemberExtension {
                 return plan;
             }
         }
-        return new StartPlan(null, false);
+        return new StartPlan(/* cluster= */ null, /* isAlone= */ false);
     }
 
     @Override
@@ -128,6 +131,9 @@ final class Extensions implements MemberExtension {
         return all.stream().mapToLong(MemberExtension::operations).sum();
     }
 
+    /**
+     * Asks all extensions which members are fit to lead, and takes the first set that is not empty.
+     */
     @Override
     public CompletionStage<Set<Long>> fitToLead() {
         return all.stream()
@@ -139,6 +145,7 @@ final class Extensions implements MemberExtension {
                                         more, (first, second) -> first.isEmpty() ? second : first));
     }
 
+    /** Tells all extensions of the removal. Returns whether any wants another member to start. */
     @Override
     public boolean removed() {
         boolean startsAgain = false;

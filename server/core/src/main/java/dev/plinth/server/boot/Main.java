@@ -28,7 +28,7 @@ public final class Main {
     }
 
     /**
-     * Keeps half of the cores free of virtual threads. Puts and gets run on other threads. They
+     * Keeps half of the cores free of virtual threads. Puts and gets run on other threads. Those
      * stay fast when a thousand virtual threads wake up at once, for example those that serve the
      * observers of an election. The virtual machine reads the property when the first virtual
      * thread starts.

@@ -23,7 +23,7 @@ import java.util.function.UnaryOperator;
 
 /**
  * Assembles a member from its opened files, on the threads and with the peers that it is given. It
- * has no sockets, so it serves for the member of a process and for each replica of a keyspace.
+ * opens no sockets, so it can build both the main store's member and each replica of a keyspace.
  * Nothing runs until {@link #connect} starts the loops and returns a {@link ConnectedMember}.
  */
 public final class MemberAssembly {
@@ -77,6 +77,7 @@ public final class MemberAssembly {
         return core;
     }
 
+    /** The member's open files and the loops on them, as extensions see them. */
     public OpenedMember files() {
         return files;
     }
@@ -111,6 +112,7 @@ public final class MemberAssembly {
         return new ConnectedMember(this, peers, forClients, startAgain);
     }
 
+    /** Registers the metrics that are read from the member's parts. */
     private void tellMetrics() {
         Consensus consensus = core.consensus();
         MemberMetrics sources = new MemberMetrics(context.metrics());
@@ -124,12 +126,13 @@ public final class MemberAssembly {
     }
 
     /**
-     * Reports the log's disk as stalled if a sync takes longer than the request timeout, because no
-     * request that needs the log can succeed then.
+     * Returns a check that reports the log's disk as stalled if a sync takes longer than the
+     * request timeout, because no request that needs the log can succeed then.
      */
     public DiskWatchdog watchdog() {
         long limitNanos = context.config().raft().requestTimeoutNanos();
         EntryLog entryLog = engine.found().log();
+        // The check returns null while all is well, and otherwise describes the stall.
         return () -> {
             long runningNanos =
                     entryLog instanceof WalEntryLog log ? log.wal().commitRunningNanos() : 0;

@@ -79,13 +79,15 @@ final class PeerPort {
     private final PeerTimeouts timeouts;
 
     /**
-     * Opens outgoing connections. All dialers share it, so that each knows which peers the others
-     * have reached only without the proxy.
+     * Opens outgoing connections. It remembers how each peer was last reached: through the
+     * environment's proxy or directly. All dialers share it, so they share that knowledge.
      */
     private final Connector connector;
 
+    /** Decides about gRPC clients on the peer port; see {@link #serveClientsWith}. */
     private volatile Supplier<ListeningSocket.@Nullable Setup> clients = () -> null;
 
+    /** The endpoints that extensions have added. */
     private final Map<PeerRoute, PeerRouter.Endpoint> added = new EnumMap<>(PeerRoute.class);
 
     PeerPort(
@@ -185,6 +187,8 @@ final class PeerPort {
      *
      * @param version the version of etcd that the member acts as at its start. Every version reads
      *     every encoding, so the transport need not follow an upgrade
+     * @param commits how long commits take. Unless the rate is fixed, a snapshot may exceed its
+     *     rate limit while it does not delay them
      * @param transfers runs the transfers of snapshots, in both directions
      */
     NettyPeerTransport transport(
@@ -216,7 +220,10 @@ final class PeerPort {
                 log);
     }
 
-    /** This member's peer URLs: the flags' until it is in the list of members. */
+    /**
+     * Returns this member's peer URLs from the list of members, or from the flags if the list does
+     * not have it yet.
+     */
     private List<String> ownUrls(ClusterView view, long localId) {
         ClusterMember self = view.members().get(localId);
         return self == null ? ListenUrl.texts(config.cluster().advertisePeer()) : self.peerUrls();
@@ -237,7 +244,8 @@ final class PeerPort {
 
     /**
      * Closes the connections of other members at once, until {@link #serve}. Call this before the
-     * start waits for their responses: members that start together would wait for each other.
+     * start waits for their responses. Otherwise, members that start together would wait for each
+     * other.
      */
     void turnAway() {
         ports.forEach(BoundPorts.Port::turnAway);
@@ -274,7 +282,8 @@ final class PeerPort {
                     () -> {
                         log.info("stopping serving peer traffic", "address", address);
                         if (table.isHandedOver()) {
-                            // The event loops stay until the next process has started.
+                            // A new process takes over. The event loops stay until it has started,
+                            // so they would keep the connections open.
                             listener.closeWithConnections();
                         } else {
                             listener.close();
@@ -331,6 +340,7 @@ final class PeerPort {
                                 .orElse(null);
                 PeerListener listener =
                         accept(url, own == null ? bind(url) : own.socket(), requests);
+                // The member needs its own ports later, so giveWay keeps their sockets bound.
                 endings.add(own == null ? listener::closeWithConnections : listener::giveWay);
             }
         } catch (StartException e) {

@@ -37,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tasks that a member runs periodically, on one thread: it publishes its name and client URLs,
  * tracks the cluster version, expires leases and tokens, compacts history and purges old files.
+ * Most tasks are objects whose method {@code turn} does one round.
  */
 final class PeriodicTasks {
     private static final long SECOND = 1_000_000_000L;
@@ -72,7 +73,7 @@ final class PeriodicTasks {
     }
 
     /**
-     * Adds the tasks that the replicas of keyspaces do not have.
+     * Adds the tasks that only the main store has, and the replicas of keyspaces do not.
      *
      * @param onReady runs once, when the cluster knows the member
      */
@@ -85,30 +86,32 @@ final class PeriodicTasks {
                         ListenUrl.texts(config.cluster().advertiseClient()),
                         config.raft().requestTimeoutNanos(),
                         () -> {
+                            // The member has applied its own entry, so it no longer replays old
+                            // cluster versions.
                             engine.version().caughtUp();
                             services.threads().background().execute(onReady);
                         },
                         log);
-        MemberVersionPoller releases =
+        MemberVersionPoller poller =
                 new MemberVersionPoller(
                         local, releases(), services.threads().background(), clock, log);
-        ClusterVersionMonitor versions = new ClusterVersionMonitor(local, releases, log);
+        ClusterVersionMonitor versions = new ClusterVersionMonitor(local, poller, log);
         DowngradeMonitor downgrade =
-                new DowngradeMonitor(local, releases, services.cluster().downgrades());
+                new DowngradeMonitor(local, poller, services.cluster().downgrades());
         timers.until(10 * MILLI, memberPublisher::turn);
-        Runnable keepVersion =
+        Runnable updateClusterVersion =
                 () -> {
-                    releases.turn();
+                    poller.turn();
                     versions.turn();
                 };
         // Clients have to wait for a new cluster's first version. Later ones are not urgent.
         timers.until(
                 50 * MILLI,
                 () -> {
-                    keepVersion.run();
+                    updateClusterVersion.run();
                     return local.clusterVersion() != null;
                 });
-        timers.every(500 * MILLI, keepVersion);
+        timers.every(500 * MILLI, updateClusterVersion);
         long downgradeCheckNanos = config.maintenance().downgradeCheckNanos();
         if (downgradeCheckNanos > 0) {
             timers.every(downgradeCheckNanos, downgrade::turn);
@@ -116,7 +119,7 @@ final class PeriodicTasks {
     }
 
     /**
-     * Creates the tasks of every store. One thread runs them.
+     * Creates the tasks that the main store and keyspaces have alike. One thread runs them.
      *
      * @param auth the member's users, roles and tokens
      */
@@ -141,6 +144,7 @@ final class PeriodicTasks {
         Timers timers = new Timers(clock);
         consensus.onActivity(timers::noteActivity);
         timers.every(500 * MILLI, leases::turn);
+        // An idle keyspace runs its tasks rarely, but must wake up when a lease is due.
         timers.quiesceAtMost(() -> engine.lessor().idleNanos(clock.monotonicNanos()));
         timers.every(500 * MILLI, services.memory().quotas()::refresh);
         timers.every(SECOND, auth.tokens()::sweep);
@@ -184,6 +188,10 @@ final class PeriodicTasks {
         };
     }
 
+    /**
+     * Deletes old snapshots and log segments. The shrinker frees what an idle store no longer
+     * needs.
+     */
     private void purge(FilePurge snapshots, FilePurge databases, @Nullable IdleShrinker shrinker) {
         try {
             if (shrinker != null) {
@@ -191,12 +199,13 @@ final class PeriodicTasks {
             }
             snapshots.run();
             databases.run();
+            // Delete databases from leaders that are older than this member's state.
             received.removeBelow(engine.backend().get().consistentIndex());
             // 0 means no limit, as for the snapshots.
             int walsMax = (int) Math.min(config.storage().walsMax(), Integer.MAX_VALUE);
-            if (engine.found().log() instanceof WalEntryLog log && walsMax > 0) {
-                for (var path : log.wal().purge(walsMax)) {
-                    this.log.info("purged", "path", path.toString());
+            if (engine.found().log() instanceof WalEntryLog walLog && walsMax > 0) {
+                for (var path : walLog.wal().purge(walsMax)) {
+                    log.info("purged", "path", path.toString());
                 }
             }
         } catch (PosixException e) {

@@ -78,7 +78,10 @@ final class ProcessAssembly {
     /** How often to look for requests that have waited too long. */
     private static final long EXPIRY_SECONDS = 1;
 
-    /** A socket that was inherited in a take-over is closed if no listener uses it by then. */
+    /**
+     * A socket that was inherited from an old process is closed if no listener uses it this long
+     * after the start.
+     */
     private static final long UNCLAIMED_SECONDS = 30;
 
     private final MemberContext context;
@@ -127,7 +130,7 @@ final class ProcessAssembly {
                         pools::calls,
                         new DedicatedThreads(lifecycle::agentFailed, cores()),
                         sockets.group());
-        MemberAssembly wired =
+        MemberAssembly assembly =
                 new MemberAssembly(
                         context,
                         StorePolicy.MAIN,
@@ -136,10 +139,10 @@ final class ProcessAssembly {
                         random,
                         parts,
                         this::removedFromCluster);
-        Engine engine = wired.engine();
-        MemberCore core = wired.core();
+        Engine engine = assembly.engine();
+        MemberCore core = assembly.core();
         Consensus consensus = core.consensus();
-        extensions.opened(wired.files());
+        extensions.opened(assembly.files());
         lifecycle.beforeHalt(extensions::halting);
         NettyPeerTransport transport =
                 peerPort.transport(
@@ -149,6 +152,7 @@ final class ProcessAssembly {
                         core.states(),
                         consensus.raftLoop().commitTimes(),
                         threads.transfers());
+        // Let the other members know whether this process has finished its warm-up.
         transport.announce(lifecycle.warmUpState());
         FixedMetrics.register(metrics, config);
         ProcessMetrics.register(metrics);
@@ -157,13 +161,15 @@ final class ProcessAssembly {
                 "Lines that the log has dropped, because an output was blocked, slow or full.",
                 log::droppedLines);
         if (config.gates().isOn(Gate.INITIAL_CORRUPT_CHECK)) {
+            // The check in connect() waits for the other members. Close their connections
+            // meanwhile, or members that start together would wait for each other.
             peerPort.turnAway();
         }
         ConnectedMember member =
-                wired.connect(
+                assembly.connect(
                         new ConnectedMember.Peers(
                                 transport, peerPort.dialer(), extensions::fitToLead),
-                        UnaryOperator.identity(),
+                        /* forClients= */ UnaryOperator.identity(),
                         () -> lifecycle.startAgain(/* isRepair= */ true));
         parts.onClose("peers", transport);
         ClientPort clients =
@@ -178,12 +184,13 @@ final class ProcessAssembly {
                 metrics,
                 Stream.concat(clients.security().sides(), peerPort.security().sides()).toList(),
                 () -> Instant.ofEpochMilli(clock.wallMillis()));
+        // Put the main store's calls under the fair scheduler, which keyspaces use too.
         member.share(fairness(member.services()), Fairness.MAIN, parts);
         ServiceContext services = member.services();
 
         RunningMember running =
                 new Running(
-                        wired.files(),
+                        assembly.files(),
                         services,
                         transport,
                         peerPort,
@@ -193,6 +200,7 @@ final class ProcessAssembly {
                         lifecycle,
                         extensions);
         extensions.attach(running, clients);
+        // etcd 3.5 also serves gRPC clients on its peer port.
         peerPort.serveClientsWith(
                 () -> consensus.member().runsAs(CompatVersion.V3_5) ? clients.forPeerPort() : null);
         AuthStore auth = core.auth();
@@ -210,15 +218,16 @@ final class ProcessAssembly {
                                 auth.checkAdmin(
                                         auth.isEnabled() ? auth.caller(token) : Caller.NOBODY)),
                 member.hashEndpoint());
-        DiskWatchdog watchdog = wired.watchdog();
+        DiskWatchdog watchdog = assembly.watchdog();
         RootUserBootstrap root =
                 new RootUserBootstrap(
                         consensus.member(), auth, services.passwords(), rootPassword(), log);
         Timers timers = member.timers();
         WarmUpWait warmUp = warmUpWait(services);
+        // The callback runs once the cluster knows this member.
         member.addMainTasks(() -> {
             extensions.announced();
-            warmUp.then(() -> ready(root, clients, services, watchdog));
+            warmUp.then(() -> serveClients(root, clients, services, watchdog));
         });
         // The operations of keyspaces count too, because they use the same heap and compilers.
         LongSupplier operations =
@@ -226,12 +235,13 @@ final class ProcessAssembly {
         OldGenerationMonitor.ofProcess(operations)
                 .ifPresent(watch -> timers.every(TimeUnit.SECONDS.toNanos(1), watch::turn));
         if (lifecycle.ownsProcess()) {
+            // Lower the priority of each JIT compiler once it has become idle.
             ThreadScheduling.compilers(operations, log)
                     .forEach(compiler -> timers.until(TimeUnit.SECONDS.toNanos(1), compiler::turn));
         }
         var _ = member.loops().startOne(timers);
 
-        // Stops after the client listeners, which first wait for the calls in progress.
+        // Consensus stops after the client listeners, which first wait for the calls in progress.
         parts.onClose("proposals", consensus);
 
         extensions.start(running);
@@ -261,14 +271,16 @@ final class ProcessAssembly {
                 "extensions",
                 () ->
                         extensions.stopping(
-                                !lifecycle.isToStartAgain() && !lifecycle.stopped().isDone()));
-        // The keyspaces open their ports in the background. One may have been deleted meanwhile.
+                                /* isSignalled= */ !lifecycle.isToStartAgain()
+                                        && !lifecycle.stopped().isDone()));
+        // Keyspaces claim their inherited sockets in the background, so wait before closing the
+        // rest. A socket stays unclaimed if its keyspace was deleted meanwhile.
         var _ =
                 services.threads()
                         .timer()
                         .schedule(
                                 ports.table()::closeUnclaimed, UNCLAIMED_SECONDS, TimeUnit.SECONDS);
-        return wired.files();
+        return assembly.files();
     }
 
     private WarmUpWait warmUpWait(ServiceContext main) {
@@ -367,16 +379,17 @@ final class ProcessAssembly {
                 "error",
                 "the member has been permanently removed from the cluster");
         log.warn("data-dir used by this member must be removed");
-        lifecycle.end(0);
+        lifecycle.end(/* exitCode= */ 0);
     }
 
     /** Begins to serve clients, or stops the member if that fails. */
-    private void ready(
+    private void serveClients(
             RootUserBootstrap root,
             ClientPort clients,
             ServiceContext services,
             DiskWatchdog watchdog) {
         try {
+            // With --root-password-file, this switches authentication on first.
             root.require();
             clients.serve(services, watchdog, lifecycle::beforeServing);
             lifecycle.served(sockets);
@@ -391,6 +404,7 @@ final class ProcessAssembly {
         return Runtime.getRuntime().availableProcessors();
     }
 
+    /** What the extensions see of the running member. */
     private record Running(
             OpenedMember opened,
             ServiceContext services,

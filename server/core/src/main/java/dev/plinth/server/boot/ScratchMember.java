@@ -47,9 +47,9 @@ import java.util.function.UnaryOperator;
 
 /**
  * Assembles a scratch member: a temporary member with files in memory, to which the warm-up sends
- * its calls. A request must meet the same classes as in {@link ProcessAssembly}, because the JVM
- * discards code that it has compiled for other classes. A scratch member has no extensions, and
- * changes nothing that belongs to the whole process.
+ * its calls so that the JVM compiles their code. A request must meet the same classes as in {@link
+ * ProcessAssembly}, because the JVM discards code that it has compiled for other classes. A scratch
+ * member has no extensions, and changes nothing that belongs to the whole process.
  */
 final class ScratchMember {
     private final ServerConfig config;
@@ -78,17 +78,17 @@ final class ScratchMember {
                         host.network(),
                         security.dialing(),
                         PeerTimeouts.DEFAULT,
-                        "",
-                        null);
+                        /* pathPrefix= */ "",
+                        /* shared= */ null);
         NettyPeerTransport transport = transport(wired, dialer);
         ConnectedMember member =
                 wired.connect(
                         new ConnectedMember.Peers(
                                 transport,
                                 dialer,
-                                () -> CompletableFuture.completedStage(Set.of())),
-                        UnaryOperator.identity(),
-                        () -> {});
+                                /* fitToLead= */ () -> CompletableFuture.completedStage(Set.of())),
+                        /* forClients= */ UnaryOperator.identity(),
+                        /* startAgain= */ () -> {});
         host.parts().onClose("peers", transport);
         member.share(fairness(member.services()), Fairness.MAIN, host.parts());
         servePeers(wired.core(), member, transport, security);
@@ -98,13 +98,17 @@ final class ScratchMember {
         host.parts().onClose("proposals", consensus);
         serveClients(wired, member.services());
         consensus.begin();
+        // Raft's random election timeout is below twice the configured one, so skipping this many
+        // ticks starts an election.
         int ticks = 2 * config.raft().electionTicks();
         return new ScratchHost.Started(
                 isAnnounced::get, () -> consensus.raftLoop().skipTicks(ticks));
     }
 
     private MemberAssembly open() throws StartException {
-        DataDir dir = new DataDir(host.disk(), config.identity().dataDir(), null, host.log());
+        DataDir dir =
+                new DataDir(
+                        host.disk(), config.identity().dataDir(), /* walDir= */ null, host.log());
         dir.prepare();
         Engine engine =
                 new EngineOpener(
@@ -117,11 +121,18 @@ final class ScratchMember {
                         .open(dir, new NewCluster(config).founded(), host.parts());
         // The cluster version is set directly, because agreeing on it would take a few turns of a
         // timer.
-        engine.membership().setClusterVersion(config.compat().minor().concat(".0"), false);
+        engine.membership()
+                .setClusterVersion(config.compat().minor().concat(".0"), /* persist= */ false);
         MemberContext context =
                 new MemberContext(config, dir, host.disk(), host.clock(), metrics, host.log());
         return new MemberAssembly(
-                context, StorePolicy.MAIN, engine, host.threads(), random, host.parts(), () -> {});
+                context,
+                StorePolicy.MAIN,
+                engine,
+                host.threads(),
+                random,
+                host.parts(),
+                /* removal= */ () -> {});
     }
 
     private NettyPeerTransport transport(MemberAssembly wired, PeerDialer dialer) {
@@ -136,20 +147,22 @@ final class ScratchMember {
                         () -> ListenUrl.texts(config.cluster().advertisePeer())),
                 dialer,
                 wired.core().consensus().receiver(),
-                new SnapshotTransfers(wired.core().states(), 0, host.threads().transfers()),
+                new SnapshotTransfers(
+                        wired.core().states(), /* bytesPerSecond= */ 0, host.threads().transfers()),
                 new NetworkMetrics(metrics),
                 host.clock(),
                 host.log());
     }
 
     private Fairness fairness(ServiceContext services) {
+        // A negative load of the machine means that it is unknown.
         return new Fairness(
                 new Fairness.Settings(
                         config.clients().isFair(),
                         config.clients().limits(),
                         Runtime.getRuntime().availableProcessors(),
                         config.raft().requestTimeoutNanos(),
-                        () -> -1),
+                        /* machineLoad= */ () -> -1),
                 services.threads().timer(),
                 host.clock(),
                 metrics);
@@ -167,7 +180,7 @@ final class ScratchMember {
                         core.received(),
                         new MemberEndpoints(local, host.clock()),
                         new LeaseEndpoint(local, member.localLeases()),
-                        new PromotionEndpoint(local, member.members(), _ -> {}),
+                        new PromotionEndpoint(local, member.members(), /* permission= */ _ -> {}),
                         member.hashEndpoint());
         int port = config.listeners().peer().getFirst().port();
         PeerListener listener =
@@ -176,7 +189,7 @@ final class ScratchMember {
                         PeerTimeouts.DEFAULT.readNanos(),
                         security.listening(),
                         router,
-                        () -> null);
+                        /* clients= */ () -> null);
         host.parts().onClose("peer listener", listener);
     }
 
@@ -186,12 +199,12 @@ final class ScratchMember {
                         new StoreServices.Store(
                                 context,
                                 wired.watchdog(),
-                                Map.of(),
-                                Map.of(),
-                                UnaryOperator.identity()),
+                                /* addedCalls= */ Map.of(),
+                                /* addedStreams= */ Map.of(),
+                                /* guard= */ UnaryOperator.identity()),
                         config,
-                        _ -> Meter.NONE,
-                        List.of());
+                        /* spans= */ _ -> Meter.NONE,
+                        /* sites= */ List.of());
         var _ = services.startTimers();
         ListenUrl url = config.listeners().client().getFirst();
         ListenerSecurity security =
@@ -208,7 +221,7 @@ final class ScratchMember {
                                 usual.keepAliveTimeoutNanos(),
                                 context.memory(),
                                 config.clients().usesCertificates(),
-                                null),
+                                /* connections= */ null),
                         Router.to(services.destination()),
                         security.of(url),
                         /* servesHttp= */ true);

@@ -49,7 +49,7 @@ final class ServerProcess {
     private static final int USAGE = 2;
     private static final int FAILED = 1;
 
-    /** How long a take-over may warm up. */
+    /** How long this process may warm up before it takes over the member from a running process. */
     private static final Duration WARM_UP_LIMIT = Duration.ofMinutes(3);
 
     private final Map<String, String> environment;
@@ -67,8 +67,8 @@ final class ServerProcess {
         try {
             code = process.run(arguments);
         } catch (RuntimeException | Error e) {
-            // The JVM would print an uncaught exception to standard error. That is a queue by now,
-            // which nobody would drain before the exit.
+            // The JVM would print an uncaught exception to standard error. By now, standard error
+            // may go through a queue, which nobody would drain before the exit.
             process.log.error("bootstrap failed", e);
         }
         ProcessExit.beforeExit(process.log, code);
@@ -76,6 +76,7 @@ final class ServerProcess {
     }
 
     private int run(List<String> arguments) {
+        // Lower the priority of the JVM's optimizing compiler, without delaying the start.
         WarmUp.threads().newThread(() -> ThreadScheduling.lowerCompiler(log)).start();
         FlagTable table = FlagTable.standard();
         FlagParser.Result parsed;
@@ -99,11 +100,12 @@ final class ServerProcess {
         Extensions extensions;
         try {
             if (!parsed.rest().isEmpty()) {
+                // The first argument that is not a flag, without any secret in it.
                 String stray =
                         Secrets.inArguments(arguments).get(arguments.size() - parsed.rest().size());
                 throw new ConfigException("\"" + stray + "\" is not a valid flag");
             }
-            config = conclude(values);
+            config = readConfig(values);
             extensions = Extensions.load(config, environment, new SystemClock(), log);
         } catch (ConfigException | IOException | RuntimeException e) {
             logRunning(arguments);
@@ -114,7 +116,8 @@ final class ServerProcess {
         logRunning(arguments);
         WarmUp warmUp = WarmUp.of(config, ScratchMember::start, new SystemClock(), log);
         if (!values.asksToTakeOver()) {
-            return serve(config, extensions, warmUp, InheritedState.none(log), null);
+            return serve(
+                    config, extensions, warmUp, InheritedState.none(log), /* takeOver= */ null);
         }
         TakeOver takeOver = new TakeOver(config, environment, new SystemClock(), log);
         InheritedState inherited;
@@ -135,12 +138,12 @@ final class ServerProcess {
      * Builds the configuration. If there is a configuration file, flags and environment variables
      * are ignored. Otherwise, a variable applies if its flag is not set.
      */
-    private ServerConfig conclude(FlagValues values) throws ConfigException, IOException {
+    private ServerConfig readConfig(FlagValues values) throws ConfigException, IOException {
         String file = values.configFile(environment);
         if (file.isEmpty()) {
             List<Environment.Note> notes = Environment.apply(environment, values);
             PathEncoding.check(values);
-            ServerConfig config = advertised(values);
+            ServerConfig config = finishConfigAndSetUpLog(values);
             notes.forEach(this::tell);
             return config;
         }
@@ -151,7 +154,7 @@ final class ServerProcess {
         } catch (IOException e) {
             throw new ConfigException("open " + file + ": cannot be read (" + e.getMessage() + ")");
         }
-        ServerConfig config = advertised(ConfigFile.read(text, values.table()));
+        ServerConfig config = finishConfigAndSetUpLog(ConfigFile.read(text, values.table()));
         log.info(
                 "loaded server configuration, other configuration command line flags and"
                         + " environment variables will be ignored if provided",
@@ -164,7 +167,8 @@ final class ServerProcess {
      * Checks the flags and sets up the log. If no URLs for other machines are given, advertises
      * this machine's address.
      */
-    private ServerConfig advertised(FlagValues values) throws ConfigException, IOException {
+    private ServerConfig finishConfigAndSetUpLog(FlagValues values)
+            throws ConfigException, IOException {
         String host = AdvertisedHost.apply(values, DefaultRoute::address);
         ServerConfig config = ConfigRules.conclude(values);
         LogSetup.configure(sink, config.log());
@@ -177,6 +181,9 @@ final class ServerProcess {
 
     /**
      * Starts the member, and again whenever it stops in order to restart. Returns the exit code.
+     *
+     * @param first what the first start inherits from an old process, such as listening sockets
+     * @param takeOver null unless this process takes over from an old one
      */
     private int serve(
             ServerConfig config,
@@ -203,7 +210,10 @@ final class ServerProcess {
                 lifecycle.starting();
 
                 var _ = lifecycle.running().thenAccept(warmUp::memberRuns);
+                // Build protobuf's descriptors in the background, before the first write needs
+                // them.
                 var _ = lifecycle.serving().thenRun(WarmUp::describeMessages);
+                // Lets a later process take over from this one.
                 HandOver handOver =
                         new HandOver(inherited.sockets(), lifecycle, new SystemClock(), log);
                 StartContext context = StartContext.ofServer(inherited, handOver);
@@ -221,6 +231,7 @@ final class ServerProcess {
                 if (takeOver != null) {
                     takeOver.memberStarted(lifecycle.serving());
                 }
+                // Set the threads' time slices, so that requests interrupt background work.
                 WarmUp.threads().newThread(() -> ThreadScheduling.setSlices(log)).start();
                 int code = lifecycle.awaitEnd(parts);
                 if (handOver.isComplete() || !lifecycle.isToStartAgain()) {
@@ -233,7 +244,7 @@ final class ServerProcess {
                                 : "starting again");
             }
         } catch (StartException e) {
-            // etcd's messages, whatever the reason.
+            // etcd logs these two messages for every failed start, even without discovery.
             log.error("bootstrap failed", "error", shown(e));
             log.fatal("discovery failed", "error", shown(e));
             return FAILED;

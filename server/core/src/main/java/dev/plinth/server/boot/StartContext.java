@@ -42,7 +42,7 @@ record StartContext(
                 new LinuxDisk(),
                 EngineOptions.SERVER,
                 InheritedState.none(log),
-                (_, _) -> {},
-                () -> {});
+                /* onStarted= */ (_, _) -> {},
+                /* onFilesClosed= */ () -> {});
     }
 }

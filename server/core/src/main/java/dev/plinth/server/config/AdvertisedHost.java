@@ -22,16 +22,19 @@ public final class AdvertisedHost {
      */
     public static @Nullable String apply(
             FlagValues values, Supplier<@Nullable String> machineAddress) {
-        boolean missesPeer = isMissing(values, "listen-peer-urls", "initial-advertise-peer-urls");
+        boolean lacksPeerUrl = isMissing(values, "listen-peer-urls", "initial-advertise-peer-urls");
         // On the command line, etcd requires --advertise-client-urls next to --listen-client-urls.
+        // So it is only filled in for a config file.
         boolean setsClient =
                 values.isFromFile()
                         && isMissing(values, "listen-client-urls", "advertise-client-urls");
-        String host = missesPeer || setsClient ? machineAddress.get() : null;
+        String host = lacksPeerUrl || setsClient ? machineAddress.get() : null;
         if (host == null) {
             return null;
         }
-        boolean setsPeer = missesPeer && isInitial(values, url(values, "listen-peer-urls", host));
+        boolean setsPeer =
+                lacksPeerUrl
+                        && agreesWithInitialCluster(values, url(values, "listen-peer-urls", host));
         if (setsPeer) {
             advertise(values, "listen-peer-urls", "initial-advertise-peer-urls", host);
         }
@@ -45,7 +48,7 @@ public final class AdvertisedHost {
      * Whether the member may advertise this peer URL. If {@code --initial-cluster} is given, the
      * URL must be there, because a member does not start if the two flags disagree.
      */
-    private static boolean isInitial(FlagValues values, String url) {
+    private static boolean agreesWithInitialCluster(FlagValues values, String url) {
         if (!values.isGiven("initial-cluster")) {
             return true;
         }

@@ -11,6 +11,8 @@ import org.jspecify.annotations.Nullable;
  * @param url empty for no backup; the other values are then unchecked
  * @param keyFile null if the backup is not encrypted
  * @param bufferBytes memory for changes that are not uploaded yet
+ * @param intervalNanos the time between two uploads of changes
+ * @param copyIntervalNanos the time between two full copies of the database
  * @param retentionCount how many full copies to keep, however old they are
  */
 public record BackupConfig(
@@ -41,9 +43,10 @@ public record BackupConfig(
         return !url.isEmpty();
     }
 
+    /** Returns these settings with the backup switched off. */
     BackupConfig off() {
         return new BackupConfig(
-                "",
+                /* url= */ "",
                 keyFile,
                 bufferBytes,
                 intervalNanos,
@@ -53,7 +56,7 @@ public record BackupConfig(
     }
 
     void check() throws ConfigException {
-        if (url.regionMatches(true, 0, FILE, 0, FILE.length())) {
+        if (url.regionMatches(/* ignoreCase= */ true, 0, FILE, 0, FILE.length())) {
             PathEncoding.checkEscapes("backup-url", url.substring(FILE.length()));
         }
         refuseIf(

@@ -21,6 +21,7 @@ public record Build(String version, String commit) {
      * server/dist/tag} prints the same.
      */
     public String tag() {
+        // Drop "-SNAPSHOT" and a patch number of 0, so that 0.4.0 becomes 0.4.
         String own = version.replaceFirst("-SNAPSHOT$", "").replaceFirst("(\\.\\d+)\\.0$", "$1");
         return CompatVersion.V3_7.release() + "-plinth." + own;
     }

@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param hasGateway whether the API is also served as JSON
  * @param hasConsole whether {@code /console} is served
- * @param hasProfiles whether thread dumps, heap dumps and flight recordings are served
+ * @param hasProfiles whether thread dumps, summaries of the heap and flight recordings are served
  * @param hasExtensiveMetrics whether all calls have histograms
- * @param origins from where browsers may send requests
+ * @param origins the origins from which browsers may send requests ({@code --cors})
  * @param hosts the host names that are accepted without TLS
  * @param usesCertificates whether a client's certificate names its user
  * @param pingGapNanosMin shortest allowed time between two pings from a client
@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param asksForAutoTls whether {@code --auto-tls} is set, even if a given certificate overrules it
  * @param auditLog the file that records the calls; null for none
  * @param isFair whether clients get fair shares
+ * @param limits the rate limits from {@code --client-limits}
  */
 public record ClientPortConfig(
         boolean hasGateway,

@@ -19,6 +19,7 @@ public enum CompatVersion {
         this.release = release;
     }
 
+    /** The version without its patch number, such as {@code 3.7}. */
     public String minor() {
         return minor;
     }
@@ -39,8 +40,8 @@ public enum CompatVersion {
     }
 
     /**
-     * The nearest version to a cluster version such as {@code 3.6.0}. Null for none, and for {@code
-     * 3.0.0}, which a cluster has until it has heard from all its members.
+     * The nearest version to a cluster version such as {@code 3.6.0}. Returns null for null, and
+     * for {@code 3.0.0}, which a cluster has until it has heard from all its members.
      */
     public static @Nullable CompatVersion ofCluster(@Nullable String version) {
         if (version == null || version.startsWith("3.0.")) {

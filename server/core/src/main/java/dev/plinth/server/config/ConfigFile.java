@@ -31,9 +31,9 @@ import org.snakeyaml.engine.v2.nodes.ScalarNode;
 import org.snakeyaml.engine.v2.nodes.SequenceNode;
 
 /**
- * Reads {@code --config-file}, which is YAML or JSON. Keys are the names of the flags in any case.
- * As in etcd, unknown keys are ignored (we name them in the log), and the last one of duplicate
- * keys counts. There are some differences from the command line: etcd's durations are in
+ * Reads {@code --config-file}, which is YAML or JSON. Keys are the names of the flags, in upper or
+ * lower case. As in etcd, unknown keys are ignored (we name them in the log), and the last one of
+ * duplicate keys counts. There are some differences from the command line: etcd's durations are in
  * nanoseconds, settings for TLS, discovery and sockets are in nested maps, and a few flags are not
  * available. Unlike etcd, we also accept numbers and booleans in quotes, and unquoted text that
  * looks like one of them.
@@ -110,6 +110,7 @@ public final class ConfigFile {
                     "discovery-config",
                     Map.of("token", "discovery-token"));
 
+    // The beginnings of error messages, for invalid syntax and for invalid values.
     private static final String NOT_YAML = "error converting YAML to JSON: yaml: ";
     private static final String DOES_NOT_FIT = "error unmarshaling JSON: ";
 
@@ -149,7 +150,7 @@ public final class ConfigFile {
     private static String decode(byte[] file, int from, Charset charset) throws ConfigException {
         ByteBuffer bytes = ByteBuffer.wrap(file, from, file.length - from);
         CharBuffer text = CharBuffer.allocate(file.length);
-        CoderResult result = charset.newDecoder().decode(bytes, text, true);
+        CoderResult result = charset.newDecoder().decode(bytes, text, /* endOfInput= */ true);
         text.flip();
         if (result.isError()) {
             throw new ConfigException(
@@ -197,7 +198,8 @@ public final class ConfigFile {
             throw new ConfigException(
                     NOT_YAML
                             + place.map(mark -> "line " + (mark.getLine() + 1) + ": ").orElse("")
-                            // A password that starts with * is taken for an alias.
+                            // A value that starts with * is taken for an alias. It may be a
+                            // password, so advice replaces it in the message.
                             + String.valueOf(e.getProblem())
                                     .replaceFirst(
                                             "(?s)(?<=undefined alias) .*",
@@ -216,9 +218,9 @@ public final class ConfigFile {
     }
 
     /**
-     * The entries with a value, by lower-case key. If several keys only differ in case, the
-     * lower-case one counts, because it is the last in the order of the keys, in which Go's JSON
-     * decoder reads them.
+     * Returns the entries that have a value, by lower-case key. If several keys differ only in
+     * case, the lower-case one wins. Go's JSON decoder reads the keys in sorted order, where that
+     * one comes last.
      */
     private static Map<String, Node> entries(MappingNode map) {
         Map<String, Node> byKey = new TreeMap<>();
@@ -233,8 +235,8 @@ public final class ConfigFile {
     }
 
     /**
-     * The key {@code <<} stands for the entries of one or several other maps. Of these, the first
-     * one with an entry counts.
+     * Adds a map's entries to {@code byKey}. YAML's merge key {@code <<} stands for the entries of
+     * one or several other maps. If several of those maps have the same key, the first one wins.
      */
     private static void collect(MappingNode map, Map<String, Node> byKey) {
         for (NodeTuple entry : map.getValue()) {
@@ -278,8 +280,8 @@ public final class ConfigFile {
                 values.note(key, line(value), "is ignored, because " + current + " is set");
             } else {
                 set(key, key, value);
-                if (!place(key).equals(key)) {
-                    values.note(key, line(value), "is used, but etcd only reads " + place(key));
+                if (!etcdKeyOf(key).equals(key)) {
+                    values.note(key, line(value), "is used, but etcd only reads " + etcdKeyOf(key));
                 }
             }
         }
@@ -300,22 +302,27 @@ public final class ConfigFile {
         }
     }
 
-    /** Notes an unknown key, and the right one if its last part looks like a flag. */
+    /**
+     * Records a warning about an unknown key. If the key's last part looks like a flag, the warning
+     * suggests the right key.
+     */
     private void ignore(String key, Node value, String lastPart) {
         String name = lastPart.replace('_', '-').replaceFirst("^-+", "");
         GoFlag flag = values.table().find(name);
-        boolean isKey =
+        boolean isValidKey =
                 flag != null
                         && flag.group() != GoFlag.Group.HIDDEN
                         && !COMMAND_LINE_ONLY.contains(name);
         values.note(
                 key,
                 line(value),
-                isKey ? "is ignored; did you mean " + place(name) + "?" : "is unknown and ignored");
+                isValidKey
+                        ? "is ignored; did you mean " + etcdKeyOf(name) + "?"
+                        : "is unknown and ignored");
     }
 
     /** The key of a flag in etcd's file, with its section if it has one. */
-    private static String place(String flag) {
+    private static String etcdKeyOf(String flag) {
         Map<String, Map<String, String>> sections = new TreeMap<>(SECTIONS);
         sections.put(DISCOVERY_CLIENT, DISCOVERY);
         for (Map.Entry<String, Map<String, String>> section : sections.entrySet()) {
@@ -366,11 +373,14 @@ public final class ConfigFile {
                                             line(value),
                                             e.getMessage(),
                                             accepted(flag)
-                                                    + (isAutoExtra(flag) ? ", or auto" : "")));
+                                                    + (takesUnlistedAuto(flag)
+                                                            ? ", or auto"
+                                                            : "")));
         }
     }
 
-    private static boolean isAutoExtra(GoFlag flag) {
+    /** Whether the flag takes {@code auto} although {@link #accepted} does not list it. */
+    private static boolean takesUnlistedAuto(GoFlag flag) {
         return flag.takesAuto() && !(flag.type() instanceof FlagSyntax.Choice);
     }
 
@@ -390,8 +400,12 @@ public final class ConfigFile {
         }
         String text = text(flag, node);
         long nanos = GoDuration.parseNanos(text);
-        boolean isLong = GoDuration.parseNanos(flag.defaultText()) >= TimeUnit.HOURS.toNanos(1);
-        if (nanos > 0 && nanos < (isLong ? TimeUnit.SECONDS : TimeUnit.MILLISECONDS).toNanos(1)) {
+        // The smallest plausible value is 1 s if the default is an hour or more, and otherwise 1
+        // ms.
+        boolean hasLongDefault =
+                GoDuration.parseNanos(flag.defaultText()) >= TimeUnit.HOURS.toNanos(1);
+        if (nanos > 0
+                && nanos < (hasLongDefault ? TimeUnit.SECONDS : TimeUnit.MILLISECONDS).toNanos(1)) {
             throw new IllegalArgumentException(
                     "missing unit in duration \"" + scalar.getValue() + "\"");
         }
@@ -401,6 +415,7 @@ public final class ConfigFile {
         return text;
     }
 
+    /** Converts a YAML value to the text that the flag would have on the command line. */
     private static String text(GoFlag flag, Node node) {
         if (node.isRecursive()) {
             throw new IllegalArgumentException("contains itself");
@@ -441,6 +456,7 @@ public final class ConfigFile {
         return new IllegalArgumentException("\"" + scalar.getValue() + "\" does not fit");
     }
 
+    /** Describes the values that a flag accepts, for an error message. */
     private static String accepted(GoFlag flag) {
         return switch (flag.type()) {
             case FlagSyntax.Bool() -> "true or false, also yes, no, on, off";

@@ -44,7 +44,7 @@ public final class ConfigRules {
     }
 
     /**
-     * Creates the settings.
+     * Checks the flags, and creates the settings from them.
      *
      * @throws ConfigException with etcd's message for the first violated rule
      */
@@ -89,7 +89,7 @@ public final class ConfigRules {
                 backup,
                 TracingConfig.of(flags),
                 CompatVersion.of(flags),
-                !flags.isAuto("compat-version"),
+                /* isCompatFixed= */ !flags.isAuto("compat-version"),
                 gates,
                 flags);
     }
@@ -102,7 +102,7 @@ public final class ConfigRules {
                     name,
                     DataDirPath.locate(Path.of(dataDir.isEmpty() ? name + ".etcd" : dataDir)),
                     flags.path("wal-dir"),
-                    dataDir.isEmpty());
+                    /* wasDataDirDefaulted= */ dataDir.isEmpty());
         } catch (IOException e) {
             throw new ConfigException(String.valueOf(e.getMessage()));
         }
@@ -116,11 +116,14 @@ public final class ConfigRules {
         refuseIf(
                 outputs.size() > 1 && outputs.contains("default"),
                 "multi logoutput for \"default\" is not supported yet");
+        // Rotation needs one log file, unless there is an audit log. Several outputs without any
+        // file pass too.
         long files = outputs.stream().filter(output -> !STREAMS.contains(output)).count();
         refuseIf(
                 flags.bool("enable-log-rotation")
                         && flags.text("audit-log").isEmpty()
                         && (files > 1 || (files == 0 && outputs.size() <= 1)),
+                // etcd's text, including its wrong flag name.
                 "--log-outputs requires a single file path when --log-rotate-config-json is"
                         + " defined");
         String format = textOr("log-format", "json");
@@ -257,18 +260,18 @@ public final class ConfigRules {
     }
 
     private ServerConfig.Raft raft() throws ConfigException {
-        long tick = flags.number("heartbeat-interval");
+        long tickMillis = flags.number("heartbeat-interval");
         long election = flags.number("election-timeout");
-        refuseIf(tick == 0, "--heartbeat-interval must be >0 (set to 0ms)");
+        refuseIf(tickMillis == 0, "--heartbeat-interval must be >0 (set to 0ms)");
         refuseIf(election == 0, "--election-timeout must be >0 (set to 0ms)");
-        if (tick > election / 5) {
+        if (tickMillis > election / 5) {
             throw new ConfigException(
                     String.format(
                             Locale.ROOT,
                             "--election-timeout[%dms] should be at least as 5 times as"
                                     + " --heartbeat-interval[%dms]",
                             election,
-                            tick));
+                            tickMillis));
         }
         if (election > ELECTION_MILLIS_MAX) {
             throw new ConfigException(
@@ -279,15 +282,15 @@ public final class ConfigRules {
                             ELECTION_MILLIS_MAX));
         }
         long snapshotCount = flags.number("snapshot-count");
-        long catchUpEntries = flags.numberOr("snapshot-catchup-entries", 0);
+        long catchUpEntries = flags.numberOr("snapshot-catchup-entries", /* automatic= */ 0);
         return new ServerConfig.Raft(
-                tick,
+                tickMillis,
                 election,
                 flags.bool("pre-vote"),
                 flags.bool("initial-election-tick-advance"),
                 snapshotCount == 0 ? 10_000 : snapshotCount,
                 catchUpEntries == 0 ? CATCH_UP_ENTRIES : catchUpEntries,
-                flags.numberOr("snapshot-catchup-bytes", 0),
+                flags.numberOr("snapshot-catchup-bytes", /* automatic= */ 0),
                 catchesUpFromDisk(),
                 flags.bool("one-round-trip"),
                 flags.bool("allow-suspect-snapshots"));
@@ -335,6 +338,7 @@ public final class ConfigRules {
             return;
         }
         throw new ConfigException(
+                // etcd's text, including its spelling.
                 "distributed tracing configurition is not valid: (tracing sampling rate must be %s)"
                         .formatted(rate < 0 ? "positive" : "less than " + SAMPLING_MAX));
     }
@@ -407,8 +411,8 @@ public final class ConfigRules {
     private ServerConfig.Cluster cluster() throws ConfigException {
         String name = flags.text("name");
         List<ListenUrl> advertisePeer = flags.urls("initial-advertise-peer-urls");
-        // Like in etcd, the default follows the name and the advertised URLs if only those are
-        // given.
+        // As in etcd, the default of --initial-cluster is made from this member's name and its
+        // advertised URLs.
         String initial = flags.text("initial-cluster");
         if (!flags.isGiven("initial-cluster") || (hasDefaultCluster() && !name.equals("default"))) {
             initial =
@@ -428,8 +432,8 @@ public final class ConfigRules {
     }
 
     /**
-     * Reads the settings of the log and the database. In most of these flags, 0 selects the
-     * default. A negative batch interval or limit selects the smallest one.
+     * Reads the settings of the write-ahead log and the database. In most of these flags, 0 selects
+     * the default. A negative batch interval or limit selects the smallest one.
      */
     private ServerConfig.Storage storage() {
         long quota = flags.number("quota-backend-bytes");
@@ -466,6 +470,8 @@ public final class ConfigRules {
                             requestBytes,
                             REQUEST_BYTES_MAX));
         }
+        // In these two flags, 0 selects the default: 300 ms and 10 minutes. Progress notifications
+        // are at least 100 ms apart.
         long unary = flags.nanos("warning-unary-request-duration");
         long progress = flags.nanos("watch-progress-notify-interval");
         return new ServerConfig.Requests(

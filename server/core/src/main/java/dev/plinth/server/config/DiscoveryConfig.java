@@ -8,8 +8,10 @@ import org.jspecify.annotations.Nullable;
  * The settings with which a new member finds the others through DNS or a discovery service, instead
  * of {@code --initial-cluster}. Each component has the value of a {@code --discovery-} flag.
  *
- * @param v2Proxy the value of {@code --proxy}
- * @param v2Url the value of {@code --discovery}
+ * @param isPlain whether to connect to the discovery service without TLS
+ * @param authorities the file with the CA certificates that verify the service
+ * @param v2Proxy the value of etcd's former flag {@code --proxy}
+ * @param v2Url the value of etcd's former flag {@code --discovery}
  */
 public record DiscoveryConfig(
         String srvDomain,
@@ -27,7 +29,7 @@ public record DiscoveryConfig(
         String v2Proxy,
         String v2Url) {
     /**
-     * What the calls to the discovery service need.
+     * The cluster's token, the time limit and the credentials for calls to the discovery service.
      *
      * @param token names the cluster
      * @param user empty if the service needs no login

@@ -22,7 +22,11 @@ public final class Environment {
     private static final Set<String> OTHERS =
             Set.of("ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY", "ETCD_VERSION", "ETCD_CONFIG_FILE");
 
-    /** A line for the log, which is not available yet. */
+    /**
+     * A line to log later, because the log is not open yet while the variables are read.
+     *
+     * @param fields names and values in turn
+     */
     public record Note(boolean isWarning, String message, List<String> fields) {}
 
     private Environment() {}
@@ -36,20 +40,20 @@ public final class Environment {
     public static List<Note> apply(Map<String, String> variables, FlagValues values)
             throws ConfigException {
         List<Note> notes = new ArrayList<>();
-        Set<String> byFlag = Set.copyOf(values.givenNames());
-        Set<String> underOldName = new HashSet<>();
+        Set<String> givenAsFlags = Set.copyOf(values.givenNames());
+        Set<String> givenUnderOldName = new HashSet<>();
         Map<String, GoFlag> flagsByVariable = new TreeMap<>();
         for (GoFlag flag : values.table().all()) {
             flagsByVariable.put(flag.variable(), flag);
             if (flag.standing() instanceof GoFlag.Standing.Alias(String current)
                     && values.formerNames().contains(flag.name())) {
-                underOldName.add(current);
+                givenUnderOldName.add(current);
             }
         }
         if (!variables.getOrDefault("ETCD_VERSION", "").isEmpty()) {
             notes.add(
                     new Note(
-                            true,
+                            /* isWarning= */ true,
                             "cannot set special environment variable",
                             List.of(
                                     "key",
@@ -65,24 +69,27 @@ public final class Environment {
             }
             GoFlag flag = flagsByVariable.get(key);
             if (flag == null) {
-                // It may be anything, such as the ETCD_ROOT_PASSWORD of a container image.
+                // Hide the value. It may be anything, such as the ETCD_ROOT_PASSWORD of a container
+                // image.
                 notes.add(
                         new Note(
-                                true,
+                                /* isWarning= */ true,
                                 "unrecognized environment variable",
                                 List.of("environment-variable", key + "=" + Secrets.HIDDEN)));
                 continue;
             }
-            if (underOldName.contains(flag.name())) {
-                // etcd 3.5 starts, because it does not know the variable.
+            if (givenUnderOldName.contains(flag.name())) {
+                // The flag was given under its old name. Only warn: etcd 3.5 starts with this
+                // combination, because it does not know the variable.
                 notes.add(
                         new Note(
-                                true,
+                                /* isWarning= */ true,
                                 "environment variable is shadowed by a flag's former spelling",
                                 List.of("variable-name", key)));
                 continue;
             }
-            if (byFlag.contains(flag.name())) {
+            if (givenAsFlags.contains(flag.name())) {
+                // etcd's text, including its extra parenthesis.
                 throw new ConfigException(
                         "conflicting environment variable is shadowed by corresponding command-line"
                                 + " flag (either unset environment variable or disable flag))"
@@ -92,7 +99,7 @@ public final class Environment {
             set(values, flag, value);
             notes.add(
                     new Note(
-                            false,
+                            /* isWarning= */ false,
                             "recognized and used environment variable",
                             List.of(
                                     "variable-name",

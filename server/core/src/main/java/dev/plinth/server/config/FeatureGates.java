@@ -21,17 +21,19 @@ public record FeatureGates(Map<Gate, Boolean> given) {
 
     /** The gates, in display order. */
     public enum Gate {
-        ALL_ALPHA("AllAlpha", false, Stage.ALPHA),
-        ALL_BETA("AllBeta", false, Stage.BETA),
-        COMPACT_HASH_CHECK("CompactHashCheck", false, Stage.ALPHA),
-        FAST_LEASE_KEEP_ALIVE("FastLeaseKeepAlive", true, Stage.BETA),
-        INITIAL_CORRUPT_CHECK("InitialCorruptCheck", false, Stage.ALPHA),
-        LEASE_CHECKPOINT("LeaseCheckpoint", false, Stage.ALPHA),
-        LEASE_CHECKPOINT_PERSIST("LeaseCheckpointPersist", false, Stage.ALPHA),
-        PRIORITY_REQUEST("PriorityRequest", false, Stage.ALPHA),
-        SET_MEMBER_LOCAL_ADDR("SetMemberLocalAddr", false, Stage.ALPHA),
-        STOP_GRPC_SERVICE_ON_DEFRAG("StopGRPCServiceOnDefrag", false, Stage.ALPHA),
-        TXN_MODE_WRITE_WITH_SHARED_BUFFER("TxnModeWriteWithSharedBuffer", true, Stage.BETA);
+        ALL_ALPHA("AllAlpha", /* isOnByDefault= */ false, Stage.ALPHA),
+        ALL_BETA("AllBeta", /* isOnByDefault= */ false, Stage.BETA),
+        COMPACT_HASH_CHECK("CompactHashCheck", /* isOnByDefault= */ false, Stage.ALPHA),
+        FAST_LEASE_KEEP_ALIVE("FastLeaseKeepAlive", /* isOnByDefault= */ true, Stage.BETA),
+        INITIAL_CORRUPT_CHECK("InitialCorruptCheck", /* isOnByDefault= */ false, Stage.ALPHA),
+        LEASE_CHECKPOINT("LeaseCheckpoint", /* isOnByDefault= */ false, Stage.ALPHA),
+        LEASE_CHECKPOINT_PERSIST("LeaseCheckpointPersist", /* isOnByDefault= */ false, Stage.ALPHA),
+        PRIORITY_REQUEST("PriorityRequest", /* isOnByDefault= */ false, Stage.ALPHA),
+        SET_MEMBER_LOCAL_ADDR("SetMemberLocalAddr", /* isOnByDefault= */ false, Stage.ALPHA),
+        STOP_GRPC_SERVICE_ON_DEFRAG(
+                "StopGRPCServiceOnDefrag", /* isOnByDefault= */ false, Stage.ALPHA),
+        TXN_MODE_WRITE_WITH_SHARED_BUFFER(
+                "TxnModeWriteWithSharedBuffer", /* isOnByDefault= */ true, Stage.BETA);
 
         public final String label;
         public final boolean isOnByDefault;
@@ -50,7 +52,7 @@ public record FeatureGates(Map<Gate, Boolean> given) {
      * @throws IllegalArgumentException for an unknown gate or a value that is not a boolean
      */
     public static FeatureGates parse(String text) {
-        Map<Gate, Boolean> said = new EnumMap<>(Gate.class);
+        Map<Gate, Boolean> given = new EnumMap<>(Gate.class);
         for (String part : text.split(",", -1)) {
             if (part.isBlank()) {
                 continue;
@@ -68,9 +70,9 @@ public record FeatureGates(Map<Gate, Boolean> given) {
                             .orElseThrow(() ->
                                     new IllegalArgumentException(
                                             "unrecognized feature gate: " + name));
-            said.put(gate, truth(name, value));
+            given.put(gate, parseBoolean(name, value));
         }
-        return new FeatureGates(said);
+        return new FeatureGates(given);
     }
 
     /** Whether the gate is on: by its own value, by that of its stage, or by default. */
@@ -79,7 +81,7 @@ public record FeatureGates(Map<Gate, Boolean> given) {
         return given.getOrDefault(gate, given.getOrDefault(group, gate.isOnByDefault));
     }
 
-    private static boolean truth(String name, String value) {
+    private static boolean parseBoolean(String name, String value) {
         try {
             return new FlagSyntax.Bool().check(value).equals("true");
         } catch (IllegalArgumentException _) {
@@ -88,6 +90,7 @@ public record FeatureGates(Map<Gate, Boolean> given) {
         }
     }
 
+    /** Returns the explicitly given gates in the form that {@link #parse} reads. */
     public String text() {
         return given.entrySet().stream()
                 .map(each -> each.getKey().label + "=" + each.getValue())

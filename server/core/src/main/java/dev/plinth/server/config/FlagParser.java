@@ -50,7 +50,7 @@ public final class FlagParser {
             GoFlag flag = table.find(name);
             if (flag == null) {
                 if (name.equals("help") || name.equals("h")) {
-                    return new Result(values, List.of(), true);
+                    return new Result(values, List.of(), /* isHelpAsked= */ true);
                 }
                 throw new FlagException("flag provided but not defined: -" + name);
             }
@@ -64,7 +64,10 @@ public final class FlagParser {
                 throw new FlagException("flag needs an argument: -" + name);
             }
         }
-        return new Result(values, List.copyOf(arguments.subList(at, arguments.size())), false);
+        return new Result(
+                values,
+                List.copyOf(arguments.subList(at, arguments.size())),
+                /* isHelpAsked= */ false);
     }
 
     private static void set(FlagValues values, GoFlag flag, String text) throws FlagException {

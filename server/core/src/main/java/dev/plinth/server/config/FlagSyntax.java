@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * How to check the value of a flag. The messages of the exceptions are those of Go's flag package
- * and of etcd, because operators' scripts may depend on them.
+ * The type of a flag's value, which checks the value's text. The messages of the exceptions are
+ * those of Go's flag package and of etcd, because operators' scripts may depend on them.
  */
 public sealed interface FlagSyntax {
     /**
@@ -21,6 +21,7 @@ public sealed interface FlagSyntax {
      */
     String check(String text);
 
+    /** Any text. */
     record Text() implements FlagSyntax {
         @Override
         public String check(String text) {
@@ -60,8 +61,9 @@ public sealed interface FlagSyntax {
 
         @Override
         public String check(String text) {
-            boolean isSigned = text.startsWith("-") || text.startsWith("+");
-            BigInteger value = min.signum() == 0 && isSigned ? null : GoInteger.parse(text);
+            // An unsigned number must have no sign, not even a plus.
+            boolean hasSign = text.startsWith("-") || text.startsWith("+");
+            BigInteger value = min.signum() == 0 && hasSign ? null : GoInteger.parse(text);
             if (value == null) {
                 throw refusal(text, "parse error");
             }
@@ -71,7 +73,10 @@ public sealed interface FlagSyntax {
             return value.toString();
         }
 
-        /** etcd reads numbers of 32 bits by other code, which words its errors differently. */
+        /**
+         * Creates the error for an invalid number. etcd reads unsigned numbers of 32 bits with
+         * other code, which words its errors differently.
+         */
         private IllegalArgumentException refusal(String text, String reason) {
             return new IllegalArgumentException(
                     equals(UINT32)

@@ -37,6 +37,7 @@ public final class FlagTable {
 
     private FlagTable() {}
 
+    /** Creates the table of the server's flags. */
     public static FlagTable standard() {
         FlagTable table = new FlagTable();
         table.addMember();
@@ -54,7 +55,7 @@ public final class FlagTable {
         return table;
     }
 
-    /** The flags of another program. */
+    /** Creates a table with the flags of another program, such as {@code dump-logs}. */
     public static FlagTable of(GoFlag... flags) {
         FlagTable table = new FlagTable();
         for (GoFlag flag : flags) {
@@ -73,6 +74,10 @@ public final class FlagTable {
         return Collections.unmodifiableCollection(flags.values());
     }
 
+    /**
+     * Adds the first group of flags. Here and in the other groups, each call of {@code text},
+     * {@code bool} and so on passes a flag's name, its default and its help text.
+     */
     private void addMember() {
         group = Group.MEMBER;
         text("name", "default", "Name of this member, unique in the cluster.");
@@ -561,12 +566,15 @@ public final class FlagTable {
         gate("experimental-txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer");
     }
 
-    /** Flags that etcd removed together with its V2 API. Many setups state their defaults. */
+    /**
+     * Adds the flags that etcd removed together with its V2 API. They are accepted, because many
+     * setups still pass them with their default values.
+     */
     private void addV2() {
         Standing noApi = new Standing.Inert("the v2 API is not served");
         hidden("enable-v2", new Bool(), noApi);
         hidden("experimental-enable-v2v3", new Text(), noApi);
-        // As in etcd, these two only matter to a member without a log.
+        // As in etcd, these two only matter to a member that has no write-ahead log yet.
         hidden("proxy", new Text(), ACTIVE);
         hidden("discovery", new Text(), ACTIVE);
         Standing noProxy = new Standing.Inert("there is no v2 proxy or v2 discovery");
@@ -612,13 +620,14 @@ public final class FlagTable {
         return flag;
     }
 
+    /** Adds an old boolean flag that now sets a feature gate. */
     private void gate(String name, String gate) {
         hidden(name, new Bool(), new Standing.GateAlias(gate));
     }
 
     private void hidden(String name, FlagSyntax type, Standing standing) {
         group = Group.HIDDEN;
-        add(name, type, "", "", standing);
+        add(name, type, /* defaultText= */ "", /* help= */ "", standing);
     }
 
     private void text(String name, String defaultText, String help) {
@@ -649,6 +658,7 @@ public final class FlagTable {
         add(name, new Words(), defaultText, help, ACTIVE);
     }
 
+    /** Adds a flag that is accepted but has no effect. {@code instead} tells the user why. */
     private void inert(
             String name, FlagSyntax type, String defaultText, String help, String instead) {
         add(name, type, defaultText, help, new Standing.Inert(instead));

@@ -33,7 +33,7 @@ public final class FlagValues {
     private final Set<String> ignoredNames = new LinkedHashSet<>();
 
     public FlagValues(FlagTable table) {
-        this(table, false);
+        this(table, /* isFromFile= */ false);
     }
 
     private FlagValues(FlagTable table, boolean isFromFile) {
@@ -43,7 +43,7 @@ public final class FlagValues {
 
     /** Creates values with all flags at their defaults, to be set from a file. */
     static FlagValues ofFile(FlagTable table) {
-        return new FlagValues(table, true);
+        return new FlagValues(table, /* isFromFile= */ true);
     }
 
     /** Whether the values come from a file. Some rules only apply to the command line. */
@@ -61,11 +61,11 @@ public final class FlagValues {
      * @throws IllegalArgumentException with the reason if the value is invalid
      */
     void set(GoFlag flag, String text) {
-        GoFlag meant =
+        GoFlag currentFlag =
                 flag.standing() instanceof GoFlag.Standing.Alias(String current)
                         ? flag(current)
                         : flag;
-        boolean isAuto = meant.takesAuto() && text.equals(GoFlag.AUTO);
+        boolean isAuto = currentFlag.takesAuto() && text.equals(GoFlag.AUTO);
         String typed = flag.isOwnDuration() ? GoDuration.withoutSpaces(text) : text;
         String value = isAuto ? text : flag.type().check(typed);
         switch (flag.standing()) {
@@ -79,7 +79,8 @@ public final class FlagValues {
                 gates.put(gate, value);
             }
             // This flag may be repeated, and its values add up. If the last value silently replaced
-            // the others, the operator would notice that only in a flood.
+            // the others, the operator would notice the missing limits only during a flood of
+            // calls.
             case GoFlag.Standing.Active() when flag.name().equals("client-limits") ->
                     given.merge(flag.name(), value, (first, next) -> first + ";" + next);
             case GoFlag.Standing.Active() -> given.put(flag.name(), value);
@@ -89,7 +90,8 @@ public final class FlagValues {
 
     /**
      * Whether the flag was given in any way. A setting must not depend on this, because typing a
-     * flag's default equals leaving it out: give such a flag the default {@code auto}.
+     * flag's default must equal leaving the flag out. If a setting needs to know whether the
+     * operator has chosen a value, give its flag the default {@code auto}.
      */
     public boolean isGiven(String name) {
         return given.containsKey(flag(name).name());
@@ -105,6 +107,7 @@ public final class FlagValues {
         return isGiven(name) && !"".equals(given.get(name));
     }
 
+    /** Records a warning about a key of the config file. */
     void note(String key, int line, String problem) {
         keyNotes.add(new KeyNote(key, line, problem));
     }
@@ -142,6 +145,10 @@ public final class FlagValues {
         return text(name).equals(GoFlag.AUTO);
     }
 
+    /**
+     * Returns a flag's value, or its default if it was not given. An empty list of URLs also stands
+     * for the default.
+     */
     public String text(String name) {
         GoFlag flag = flag(name);
         String value = given.getOrDefault(name, flag.defaultText());
@@ -173,13 +180,13 @@ public final class FlagValues {
         return GoDuration.parseNanos(text(name));
     }
 
-    /** The URLs in a flag, sorted; empty if the flag is. */
+    /** The URLs in a flag, sorted. An empty value gives an empty list. */
     public List<ListenUrl> urls(String name) {
         String text = text(name);
         return text.isEmpty() ? List.of() : ListenUrl.parseList(text);
     }
 
-    /** The comma-separated words in a flag; empty if the flag is. */
+    /** The comma-separated words in a flag. An empty value gives an empty list. */
     public List<String> words(String name) {
         String text = text(name);
         return text.isEmpty() ? List.of() : List.of(text.split(",", -1));
@@ -203,9 +210,9 @@ public final class FlagValues {
     public FeatureGates featureGates() {
         List<String> parts = new ArrayList<>();
         gates.forEach((gate, value) -> parts.add(gate + "=" + value));
-        String said = text("feature-gates");
-        if (!said.isEmpty()) {
-            parts.add(said);
+        String gatesFlag = text("feature-gates");
+        if (!gatesFlag.isEmpty()) {
+            parts.add(gatesFlag);
         }
         return FeatureGates.parse(String.join(",", parts));
     }

@@ -3,10 +3,10 @@ package dev.plinth.server.config;
 /**
  * A flag in the syntax of Go's flag package, which the server and {@code dump-logs} use.
  *
- * @param name without dashes
+ * @param name the name without its leading dashes
  * @param type how to check its value
- * @param help one sentence
- * @param standing what the flag does
+ * @param help the description in the help text
+ * @param standing whether the flag is active, has no effect, or is an old name
  */
 public record GoFlag(
         String name,
@@ -56,7 +56,8 @@ public record GoFlag(
         /**
          * The flag is accepted but has no effect. The log says what happens instead.
          *
-         * @param instead the rest of the sentence
+         * @param instead a clause that says what happens instead, such as "the v2 API is not
+         *     served"
          */
         record Inert(String instead) implements Standing {}
 

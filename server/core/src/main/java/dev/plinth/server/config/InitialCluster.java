@@ -11,6 +11,7 @@ import java.util.TreeSet;
  * The members in {@code --initial-cluster}.
  *
  * @param urlsByName peer URLs of each member, sorted; names in ascending order
+ * @param text the text that was parsed
  */
 public record InitialCluster(Map<String, List<String>> urlsByName, String text) {
     /**
@@ -48,7 +49,7 @@ public record InitialCluster(Map<String, List<String>> urlsByName, String text) 
         return all.size() != new TreeSet<>(all).size();
     }
 
-    /** {@code name=url} for each URL, separated by commas and sorted by name, then URL. */
+    /** Returns {@code name=url} for each URL, separated by commas and sorted by name, then URL. */
     public String canonicalText() {
         List<String> parts = new ArrayList<>();
         urlsByName.forEach((name, urls) -> urls.forEach(url -> parts.add(name + "=" + url)));

@@ -22,16 +22,18 @@ public record ListenUrl(
     /** Parses a URL. The error messages are etcd's. */
     public static ListenUrl parse(String given) {
         String trimmed = given.strip();
-        int colon = trimmed.indexOf("://");
-        String scheme = colon < 0 ? "" : trimmed.substring(0, colon).toLowerCase(Locale.ROOT);
-        String rest = colon < 0 ? trimmed : trimmed.substring(colon + 3);
-        String in = colon < 0 ? trimmed : scheme + "://" + rest;
+        int schemeEnd = trimmed.indexOf("://");
+        String scheme =
+                schemeEnd < 0 ? "" : trimmed.substring(0, schemeEnd).toLowerCase(Locale.ROOT);
+        String rest = schemeEnd < 0 ? trimmed : trimmed.substring(schemeEnd + 3);
+        String urlText = schemeEnd < 0 ? trimmed : scheme + "://" + rest;
         return switch (scheme) {
-            case "http", "https" -> parseNetwork(in, scheme, rest);
-            case "unix", "unixs" -> new ListenUrl(scheme, rest, -1, in, null);
+            case "http", "https" -> parseNetwork(urlText, scheme, rest);
+            case "unix", "unixs" ->
+                    new ListenUrl(scheme, rest, /* port= */ -1, urlText, /* plain= */ null);
             default ->
                     throw new IllegalArgumentException(
-                            "URL scheme must be http, https, unix, or unixs: " + in);
+                            "URL scheme must be http, https, unix, or unixs: " + urlText);
         };
     }
 
@@ -43,7 +45,7 @@ public record ListenUrl(
                 .toList();
     }
 
-    /** The URLs as text, in the same order. */
+    /** The URLs as text, in the same order. A shared listener contributes both of its URLs. */
     public static List<String> texts(List<ListenUrl> urls) {
         return urls.stream().flatMap(url -> url.served().stream()).map(ListenUrl::text).toList();
     }
@@ -78,22 +80,22 @@ public record ListenUrl(
     }
 
     /** Rejects what Go does not accept in a host, most often a blank from a copied list. */
-    private static void checkHost(String in, String authority) {
+    private static void checkHost(String urlText, String authority) {
         for (int i = 0; i < authority.length(); i++) {
             char c = authority.charAt(i);
             boolean isValid =
                     c >= 0x80 || Character.isLetterOrDigit(c) || HOST_PUNCTUATION.indexOf(c) >= 0;
             if (!isValid) {
                 throw new IllegalArgumentException(
-                        "parse \"" + in + "\": invalid character \"" + c + "\" in host name");
+                        "parse \"" + urlText + "\": invalid character \"" + c + "\" in host name");
             }
         }
     }
 
-    private static ListenUrl parseNetwork(String in, String scheme, String rest) {
+    private static ListenUrl parseNetwork(String urlText, String scheme, String rest) {
         int slash = rest.indexOf('/');
         String authority = slash < 0 ? rest : rest.substring(0, slash);
-        checkHost(in, authority);
+        checkHost(urlText, authority);
         int separator = authority.lastIndexOf(':');
         boolean isBracketed = authority.startsWith("[");
         int closing = authority.indexOf(']');
@@ -104,7 +106,7 @@ public record ListenUrl(
                                 : authority.indexOf(':') == separator);
         if (!hasPort) {
             throw new IllegalArgumentException(
-                    "URL address does not have the form \"host:port\": " + in);
+                    "URL address does not have the form \"host:port\": " + urlText);
         }
         String digits = authority.substring(separator + 1);
         int port = 0;
@@ -112,7 +114,7 @@ public record ListenUrl(
             int digit = digits.charAt(i) - '0';
             if (digit < 0 || digit > 9) {
                 throw new IllegalArgumentException(
-                        "parse \"" + in + "\": invalid port \":" + digits + "\" after host");
+                        "parse \"" + urlText + "\": invalid port \":" + digits + "\" after host");
             }
             // The limit prevents an overflow, however many digits there are.
             port = Math.min(65_536, port * 10 + digit);
@@ -121,10 +123,10 @@ public record ListenUrl(
             throw new IllegalArgumentException("address " + digits + ": invalid port");
         }
         if (slash >= 0) {
-            throw new IllegalArgumentException("URL must not contain a path: " + in);
+            throw new IllegalArgumentException("URL must not contain a path: " + urlText);
         }
         String host =
                 isBracketed ? authority.substring(1, closing) : authority.substring(0, separator);
-        return new ListenUrl(scheme, host, port, in, null);
+        return new ListenUrl(scheme, host, port, urlText, /* plain= */ null);
     }
 }

@@ -12,7 +12,7 @@ import java.util.Map;
  * @param fileBytesMax file size that triggers a rotation
  * @param ageDaysMax delete old files after this many days; 0 keeps them
  * @param backupsMax how many old files to keep; 0 keeps all
- * @param isLocalTime whether their names contain local time instead of UTC
+ * @param isLocalTime whether the names of old files contain local time instead of UTC
  */
 public record LogRotation(
         long fileBytesMax,
@@ -24,8 +24,8 @@ public record LogRotation(
     private static final long DEFAULT_MEGABYTES = 100;
 
     /**
-     * Parses {@code --log-rotation-config-json}. As in etcd, keys may be in any case, and unknown
-     * ones are ignored.
+     * Parses {@code --log-rotation-config-json}. As in etcd, keys may be in upper or lower case,
+     * and unknown ones are ignored.
      *
      * @throws IllegalArgumentException with etcd's text
      */
@@ -43,6 +43,8 @@ public record LogRotation(
         boolean isLocal = false;
         boolean isCompressed = false;
         try {
+            // The text "null" means no settings. Gson also parses blank text as null, but that must
+            // fail.
             JsonObject object =
                     root.isJsonNull() && !json.isBlank()
                             ? new JsonObject()

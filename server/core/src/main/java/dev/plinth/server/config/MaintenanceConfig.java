@@ -9,8 +9,9 @@ import java.util.concurrent.TimeUnit;
  *
  * @param mode {@code --auto-compaction-mode}, as it was given
  * @param retention {@code --auto-compaction-retention}, as it was given
- * @param keptNanos automatic compaction keeps the history of this time; not positive for no limit
- * @param keptRevisions it keeps this many revisions; not positive for no limit
+ * @param keptNanos how long automatic compaction keeps history; 0 or less for no compaction by time
+ * @param keptRevisions how many revisions automatic compaction keeps; 0 or less for no compaction
+ *     by revision
  * @param corruptCheckNanos time between comparisons of the members' keys; 0 for none
  * @param compactHashCheckNanos time between comparisons of the hashes from compactions
  * @param downgradeCheckNanos time between checks whether a downgrade is complete
@@ -37,6 +38,10 @@ public record MaintenanceConfig(
                 flags.nanos("downgrade-check-time"));
     }
 
+    /**
+     * Converts the retention to nanoseconds. A bare number has the unit {@code unitOfNumber}, so
+     * {@code NANOSECONDS} returns it unchanged.
+     */
     private static long kept(String retention, TimeUnit unitOfNumber) {
         if (retention.isEmpty()) {
             return 0;

@@ -34,7 +34,10 @@ public final class PathEncoding {
 
     private PathEncoding() {}
 
-    /** Decodes a part of a URL. People write paths with and without escapes, so a lone % stays. */
+    /**
+     * Decodes the percent escapes in a part of a URL. People write paths with and without escapes,
+     * so a % that begins no escape stays.
+     */
     public static String decode(String text) {
         return ESCAPES.matcher(text)
                 .replaceAll(run -> Matcher.quoteReplacement(URLDecoder.decode(run.group(), UTF_8)));
@@ -42,6 +45,7 @@ public final class PathEncoding {
 
     /** Whether the escapes in a part of a URL stand for valid UTF-8. */
     public static boolean hasValidEscapes(String text) {
+        // Decoding turns invalid bytes into U+FFFD, so first replace the intended ones.
         return !decode(text.replaceAll("(?i)\uFFFD|%EF%BF%BD", "-")).contains("\uFFFD");
     }
 
@@ -54,6 +58,7 @@ public final class PathEncoding {
     /** Checks the flags of the command line and the environment. */
     public static void check(FlagValues values) throws ConfigException {
         for (String name : values.givenNames()) {
+            // Without --data-dir, the member's name becomes a part of the directory's path.
             boolean isPath = name.equals("name") && values.text("data-dir").isEmpty();
             for (String ending : ENDINGS) {
                 isPath |= name.endsWith(ending);
@@ -71,7 +76,10 @@ public final class PathEncoding {
         }
     }
 
-    /** Whether the process was given exactly this text. U+FFFD is a valid character too. */
+    /**
+     * Whether the raw command line or environment contains exactly this text. If so, its U+FFFD was
+     * really typed, and replaces no invalid bytes.
+     */
     private static boolean wasTyped(String text) {
         String bytes = new String(text.getBytes(UTF_8), ISO_8859_1);
         try {

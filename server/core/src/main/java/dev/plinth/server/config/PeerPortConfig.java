@@ -18,6 +18,7 @@ public record PeerPortConfig(
         boolean isSnapshotRateFixed,
         TlsSettings tls,
         boolean asksForAutoTls) {
+    /** The rate at which sending starts if {@code --snapshot-send-rate} is {@code auto}. */
     private static final long FIRST_SNAPSHOT_BYTES_PER_SECOND = 32L << 20;
 
     static PeerPortConfig of(FlagValues flags) {

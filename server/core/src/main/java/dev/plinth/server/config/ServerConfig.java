@@ -44,8 +44,8 @@ public record ServerConfig(
     }
 
     /**
-     * For how long after its start a member that is still warming up may accept no clients, so that
-     * they use a warm member.
+     * Returns the longest time after its start for which a member that is still warming up keeps
+     * clients away, so that they use a warm member.
      */
     public long warmUpWaitNanos() {
         return flags.nanos("wait-for-warm-up");
@@ -63,19 +63,23 @@ public record ServerConfig(
 
     /** Returns these settings for a start that makes this member the only one. */
     public ServerConfig withForcedCluster() {
-        return with(cluster.initial(), cluster.token(), true);
-    }
-
-    /** Returns these settings for a start without a log, which has no cluster to leave. */
-    public ServerConfig withoutForcedCluster() {
-        return with(cluster.initial(), cluster.token(), false);
+        return with(cluster.initial(), cluster.token(), /* forceNewCluster= */ true);
     }
 
     /**
-     * Returns the settings of a keyspace's replica on this member. It listens nowhere, and the
-     * member's root password, steward and backup are not its own.
+     * Returns these settings with {@code --force-new-cluster} off. This is for a start without a
+     * write-ahead log, where the member has no cluster to leave.
+     */
+    public ServerConfig withoutForcedCluster() {
+        return with(cluster.initial(), cluster.token(), /* forceNewCluster= */ false);
+    }
+
+    /**
+     * Returns the settings of a keyspace's replica on this member. The replica has no listeners and
+     * no root password file, and its steward and backup are off.
      *
-     * @param isForced whether it makes itself its group's only member
+     * @param place the replica's name and directories
+     * @param isForced whether the replica makes itself the only member of its raft group
      */
     public ServerConfig forKeyspace(Identity place, long quotaBytes, boolean isForced) {
         return new ServerConfig(
@@ -83,9 +87,9 @@ public record ServerConfig(
                 Listeners.NONE,
                 new Cluster(
                         cluster.advertisePeer(),
-                        List.of(),
+                        /* advertiseClient= */ List.of(),
                         cluster.initial(),
-                        true,
+                        /* isExisting= */ true,
                         cluster.token(),
                         // The cluster has checked each change of its members already.
                         /* isStrictReconfig= */ false,
@@ -97,7 +101,11 @@ public record ServerConfig(
                 log,
                 clients,
                 peers,
-                new AuthConfig(auth.tokens(), auth.tokenNanos(), auth.bcryptCost(), null),
+                new AuthConfig(
+                        auth.tokens(),
+                        auth.tokenNanos(),
+                        auth.bcryptCost(),
+                        /* rootPasswordFile= */ null),
                 maintenance,
                 discovery,
                 steward.passive(),
@@ -146,7 +154,7 @@ public record ServerConfig(
     }
 
     /**
-     * Name and directories.
+     * The name and the directories of a member, or of a keyspace's replica.
      *
      * @param walDir directory of the log if it is separate, otherwise null
      * @param wasDataDirDefaulted whether the data directory was derived from the name
@@ -160,12 +168,12 @@ public record ServerConfig(
             long keyspaceId) {
         public Identity(
                 String name, Path dataDir, @Nullable Path walDir, boolean wasDataDirDefaulted) {
-            this(name, dataDir, walDir, wasDataDirDefaulted, 0);
+            this(name, dataDir, walDir, wasDataDirDefaulted, /* keyspaceId= */ 0);
         }
 
         /**
          * Whether these are the settings of a keyspace's replica. Only extensions should ask. The
-         * core is given a policy instead.
+         * server's core must treat all stores alike, and gets their differences as policy objects.
          */
         public boolean isKeyspace() {
             return keyspaceId != 0;
@@ -189,7 +197,13 @@ public record ServerConfig(
             boolean reusePort,
             boolean reuseAddress) {
         static final Listeners NONE =
-                new Listeners(List.of(), List.of(), List.of(), List.of(), false, false);
+                new Listeners(
+                        List.of(),
+                        List.of(),
+                        List.of(),
+                        List.of(),
+                        /* reusePort= */ false,
+                        /* reuseAddress= */ false);
     }
 
     /**
@@ -222,8 +236,8 @@ public record ServerConfig(
      * @param catchUpBytes maximum size of these entries; 0 for a fraction of the heap
      * @param catchesUpFromDisk whether older entries for slow followers come from the files
      * @param isOneRoundTrip whether followers learn of commits and confirm reads by themselves
-     * @param allowsSuspectSnapshots whether keys that may be wrong may overwrite those of a voter
-     *     that the quorum needs
+     * @param allowsSuspectSnapshots whether this member may send its snapshot to a voter that the
+     *     quorum needs, although the alarm CORRUPT suspects this member's keys
      */
     public record Raft(
             long tickMillis,
@@ -241,8 +255,8 @@ public record ServerConfig(
         }
 
         /**
-         * After how many nanoseconds a request fails with a timeout. Like in etcd, it has five
-         * seconds for itself, and two election timeouts in case the leader fails.
+         * After how many nanoseconds a request fails with a timeout. As in etcd, this is five
+         * seconds plus two election timeouts, in case the leader fails.
          */
         public long requestTimeoutNanos() {
             return 5_000_000_000L + 2L * electionTicks() * tickMillis * 1_000_000L;
@@ -263,8 +277,8 @@ public record ServerConfig(
      *
      * @param quotaBytes database size at which writes stop; 0 for the default, negative for no
      *     limit
-     * @param batchIntervalNanos maximum age of uncommitted changes
-     * @param batchLimit maximum number of uncommitted changes
+     * @param batchIntervalNanos longest time until applied changes move into the database file
+     * @param batchLimit most changes that wait to move into the database file
      * @param snapshotsMax number of snapshot files to keep; 0 keeps all
      * @param walsMax number of old files of the write-ahead log to keep; 0 keeps all
      * @param compactionBatch number of revisions to compact at a time

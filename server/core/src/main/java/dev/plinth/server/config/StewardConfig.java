@@ -12,9 +12,12 @@ import java.util.List;
  * @param isReplica whether it serves all calls as a learner, and is meant to stay one
  * @param isPod whether it runs as a pod of a StatefulSet ({@code --stateful-set})
  * @param intervalNanos the unit of the autopilot's waiting times
+ * @param leaderPriority the autopilot moves the leadership to the voter with the highest number
+ * @param becomesVoter whether the autopilot promotes this member, if it is a learner that has
+ *     caught up
  * @param scrubIntervalNanos time between the starts of two checks of all files for damage; 0 for no
  *     checks
- * @param scrubBytesPerSecond 0 for no limit
+ * @param scrubBytesPerSecond how fast those checks may read; 0 for no limit
  */
 public record StewardConfig(
         boolean repairsItself,
@@ -46,13 +49,13 @@ public record StewardConfig(
      */
     StewardConfig passive() {
         return new StewardConfig(
-                false,
-                false,
+                /* repairsItself= */ false,
+                /* isPod= */ false,
                 isReplica,
-                false,
+                /* hasAutopilot= */ false,
                 intervalNanos,
                 leaderPriority,
-                false,
+                /* becomesVoter= */ false,
                 scrubIntervalNanos,
                 scrubBytesPerSecond);
     }
@@ -64,7 +67,8 @@ public record StewardConfig(
         refuseIf(isReplica && becomesVoter, "--replica and --become-voter exclude each other");
         refuseIf(!hasAutopilot && leaderPriority != 0, "--leader-priority needs --autopilot");
         refuseIf(!hasAutopilot && becomesVoter, "--become-voter needs --autopilot");
-        // These say who the members are, or would keep a part of the data outside of the volume.
+        // A pod must not have these flags. They set the members, which the StatefulSet decides, or
+        // would keep a part of the data outside of the pod's volume.
         for (String flag :
                 List.of(
                         "initial-cluster",

@@ -61,11 +61,11 @@ public record TlsSettings(
                 flags.path("trusted-ca-file"),
                 flags.path("client-crl-file"),
                 flags.bool("client-cert-auth") || !flags.text("trusted-ca-file").isEmpty(),
-                List.of(),
+                /* allowedNames= */ List.of(),
                 flags.words("client-cert-allowed-hostname"),
-                false,
-                false,
-                isAutomatic(flags, ""),
+                /* matchesAddress= */ false,
+                /* isForPeers= */ false,
+                isAutomatic(flags, /* prefix= */ ""),
                 flags.number("self-signed-cert-validity"),
                 flags.text("tls-min-version"),
                 flags.text("tls-max-version"),
@@ -73,8 +73,8 @@ public record TlsSettings(
     }
 
     /**
-     * The settings for connections between members. No CA has signed generated certificates, so
-     * members that use them cannot require signed ones from each other.
+     * The settings for connections between members. Generated certificates are not signed by a CA,
+     * so members that use them cannot require signed certificates from each other.
      */
     static TlsSettings ofPeers(FlagValues flags) {
         boolean isAutomatic = isAutomatic(flags, "peer-");
@@ -91,7 +91,7 @@ public record TlsSettings(
                 flags.words("peer-cert-allowed-cn"),
                 flags.words("peer-cert-allowed-hostname"),
                 !flags.bool("peer-skip-client-san-verification"),
-                true,
+                /* isForPeers= */ true,
                 isAutomatic,
                 flags.number("self-signed-cert-validity"),
                 flags.text("tls-min-version"),
@@ -119,7 +119,7 @@ public record TlsSettings(
      * address, such as those for metrics.
      */
     public TlsSettings matchingAddress() {
-        return with(certificate, key, true);
+        return with(certificate, key, /* matches= */ true);
     }
 
     private TlsSettings with(

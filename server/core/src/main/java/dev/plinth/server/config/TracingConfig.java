@@ -7,11 +7,12 @@ import org.jspecify.annotations.Nullable;
  *
  * @param address host and port of the collector; the connection is not encrypted
  * @param instanceId distinguishes the members; may be empty
- * @param sampledOfAMillion how many calls get a trace if their client has not decided that
+ * @param sampledOfAMillion how many of a million calls get a trace, if their client has not decided
+ *     that
  */
 public record TracingConfig(
         String address, String serviceName, String instanceId, long sampledOfAMillion) {
-    /** Null if tracing is off. */
+    /** Reads the settings. Returns null if tracing is off. */
     static @Nullable TracingConfig of(FlagValues flags) {
         TracingConfig config =
                 new TracingConfig(

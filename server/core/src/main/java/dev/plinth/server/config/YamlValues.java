@@ -15,7 +15,7 @@ import org.snakeyaml.engine.v2.resolver.ScalarResolver;
 import org.snakeyaml.engine.v2.schema.Schema;
 
 /**
- * The meaning of unquoted words in YAML, as in etcd, whose library follows YAML 1.1 with a few
+ * Interprets unquoted words in YAML as etcd does, whose library follows YAML 1.1 with a few
  * changes: {@code yes} and {@code off} are booleans, {@code 8e9} and {@code 8_589_934_592} are
  * numbers, and {@code 017} is octal. All other words, and everything in quotes, are text.
  */
@@ -41,7 +41,7 @@ final class YamlValues implements Schema {
         return Map.of();
     }
 
-    /** Returns null, or a Boolean, BigInteger, BigDecimal or String. */
+    /** Returns the value of a scalar: null, or a Boolean, BigInteger, BigDecimal or String. */
     static @Nullable Object of(ScalarNode node) {
         return node.getTag().equals(PLAIN) ? plain(node.getValue()) : node.getValue();
     }

@@ -40,8 +40,8 @@ final class ConcurrencyLimit {
     private static final long REVIEW_NANOS_MIN = 20_000_000;
 
     /**
-     * The time per unit of cost that is always put down to the size of calls. It is subtracted from
-     * a light call's duration, and is not part of the base.
+     * The time per unit of cost that is always attributed to the size of calls. It is subtracted
+     * from a light call's duration, and is not part of the base.
      */
     private static final long SIZE_NANOS = 8;
 
@@ -65,6 +65,8 @@ final class ConcurrencyLimit {
      */
     private static final int STARVED_RATIO = 8;
 
+    // These two times are multiples of the target: the least time from a measurement of the base to
+    // the next probe, and the time after which a probe gives up.
     private static final int TARGETS_BETWEEN_PROBES = 40;
     private static final int PROBE_TARGETS_MAX = 3;
 
@@ -82,10 +84,12 @@ final class ConcurrencyLimit {
     private long cost = COST_FIRST;
     private long baseNanos = BASE_NANOS_MIN;
 
-    /** The time of the last write that had the resource to itself, or of a quicker one since. */
+    /**
+     * The duration of the last write that had the resource to itself, or of a quicker one since.
+     */
     private long quickestNanos;
 
-    private long measuredNanos;
+    private long baseMeasuredAtNanos;
     private boolean isProbing;
 
     /**
@@ -94,8 +98,8 @@ final class ConcurrencyLimit {
      */
     private boolean isBaseKnown;
 
-    // Since the last review.
-    private long periodNanos;
+    // The current period: when it began, and what was measured in it.
+    private long periodStartNanos;
     private long doneCost;
 
     /** The sum of each finished job's duration times its cost. */
@@ -108,8 +112,8 @@ final class ConcurrencyLimit {
 
     ConcurrencyLimit(int callsMin, long nowNanos) {
         this.callsMin = callsMin;
-        this.periodNanos = nowNanos;
-        this.measuredNanos = nowNanos;
+        this.periodStartNanos = nowNanos;
+        this.baseMeasuredAtNanos = nowNanos;
     }
 
     long cost() {
@@ -145,6 +149,7 @@ final class ConcurrencyLimit {
         hasHeldBack = true;
     }
 
+    /** Adds to the cost of what other members have written in this period. */
     void othersWrote(long written) {
         othersCost += written;
     }
@@ -156,6 +161,7 @@ final class ConcurrencyLimit {
      */
     void wrote(Job job, boolean endsAlone, long nowNanos) {
         long nanos = nowNanos - job.sinceNanos;
+        // The light load equals the job's own cost if nothing else ran when the job started.
         boolean wasAlone = endsAlone && job.lightLoad == job.cost;
         if (wasAlone || quickestNanos == 0 || nanos < quickestNanos) {
             quickestNanos = nanos;
@@ -171,16 +177,18 @@ final class ConcurrencyLimit {
         doneCost += job.cost;
         weightedNanos += (double) nanos * job.cost;
         if (job.lightLoad > 0) {
+            // This is a light call, and lightLoad is the cost that was running at its start. Its
+            // duration gives a range for the base; take the value nearest to the current base.
             long least = nanos - SLOW_SIZE_NANOS * job.lightLoad;
             long most = nanos - SIZE_NANOS * job.lightLoad;
             lightNanos += Math.max(0, Math.clamp(baseNanos, least, most));
             lightCalls++;
         }
-        long elapsed = nowNanos - periodNanos;
+        long elapsed = nowNanos - periodStartNanos;
         if (isProbing) {
             if (lightCalls > 0 || elapsed > PROBE_TARGETS_MAX * targetNanos()) {
                 isProbing = false;
-                measuredNanos = nowNanos;
+                baseMeasuredAtNanos = nowNanos;
                 reviewBase(elapsed, nowNanos);
                 beginPeriod(hasWaiters, nowNanos);
             }
@@ -190,7 +198,8 @@ final class ConcurrencyLimit {
             isProbing =
                     hasHeldBack
                             && targetNanos() > TARGET_NANOS_MIN
-                            && nowNanos - measuredNanos > TARGETS_BETWEEN_PROBES * targetNanos();
+                            && nowNanos - baseMeasuredAtNanos
+                                    > TARGETS_BETWEEN_PROBES * targetNanos();
             beginPeriod(hasWaiters, nowNanos);
         }
     }
@@ -213,7 +222,7 @@ final class ConcurrencyLimit {
             isBaseKnown |= lightNanos / lightCalls <= highest;
             long lowest = Math.max(BASE_NANOS_MIN, baseNanos - baseNanos / 3);
             baseNanos = Math.clamp(lightNanos / lightCalls, lowest, highest);
-            measuredNanos = nowNanos;
+            baseMeasuredAtNanos = nowNanos;
         }
     }
 
@@ -222,23 +231,26 @@ final class ConcurrencyLimit {
      * member is starved. May raise it if they were quicker.
      */
     private void reviewCost(long elapsed) {
-        double spare = targetNanos() / (weightedNanos / doneCost);
-        double inTarget = (double) doneCost / elapsed * targetNanos();
+        // The target divided by the average duration: above 1 if the jobs were quicker than needed.
+        double speedRatio = targetNanos() / (weightedNanos / doneCost);
+        // The cost that finishes within one target time, at this period's throughput.
+        double costPerTarget = (double) doneCost / elapsed * targetNanos();
         double next;
-        if (spare < 1 && isBaseKnown && isStarved(elapsed)) {
+        if (speedRatio < 1 && isBaseKnown && isStarved(elapsed)) {
             // The delay is not due to these few calls, and fewer of them would not shorten it.
             next = cost * 1.25;
-        } else if (spare < 1) {
+        } else if (speedRatio < 1) {
             // The throughput tells the right size even if the last change has had no effect yet.
-            next = Math.clamp(inTarget, cost / 2.0, (double) cost);
+            next = Math.clamp(costPerTarget, cost / 2.0, (double) cost);
         } else if (hasHeldBack) {
             // A limit that only bursts fill must not grow until a whole burst fits into it.
-            double wider = Math.clamp(2 * inTarget, (double) cost, cost * Math.min(2, spare));
+            double wider =
+                    Math.clamp(2 * costPerTarget, (double) cost, cost * Math.min(2, speedRatio));
             // While the WriteThrottle pauses a flood, only the few calls that bypass the pause
             // finish. Their speed is no reason to raise a strict limit.
             next = isStrict && doneCost < cost / 2 ? cost : wider;
         } else {
-            next = Math.max(inTarget, (double) Math.max(cost, Math.min(2 * cost, COST_FIRST)));
+            next = Math.max(costPerTarget, (double) Math.max(cost, Math.min(2 * cost, COST_FIRST)));
         }
         cost = Math.clamp((long) next, COST_MIN, COST_MAX);
     }
@@ -248,14 +260,15 @@ final class ConcurrencyLimit {
      * jobs do not finish. Call this once a second while jobs wait.
      */
     void raiseIfStuck(long nowNanos) {
-        if (nowNanos - periodNanos > Math.max(1_000_000_000, PROBE_TARGETS_MAX * targetNanos())) {
+        if (nowNanos - periodStartNanos
+                > Math.max(1_000_000_000, PROBE_TARGETS_MAX * targetNanos())) {
             isProbing = false;
             cost = Math.min(COST_MAX, 2 * Math.max(cost, COST_FIRST));
         }
     }
 
     private void beginPeriod(boolean hasWaiters, long nowNanos) {
-        periodNanos = nowNanos;
+        periodStartNanos = nowNanos;
         doneCost = 0;
         weightedNanos = 0;
         lightNanos = 0;

@@ -26,6 +26,7 @@ final class ContentionDetector {
      */
     private static final long HARMFUL_COST = 128 << 10;
 
+    // The shortest and the longest time for which one observation switches the limits on.
     private static final long NANOS_MIN = 1_000_000_000;
     private static final long NANOS_MAX = 30_000_000_000L;
 
@@ -66,39 +67,44 @@ final class ContentionDetector {
     /**
      * Looks at a call that arrives, and switches the limits on if that call shows contention.
      *
-     * @param allLoad the cost of all that runs or waits in the process
+     * @param allLoad the cost of all jobs that run or wait in the process
      */
     void observe(Flow connection, long cost, long allLoad, long now) {
         Flow user = connection.above(Flow.USER);
         // Loads drop to nothing whenever a batch ends. Their peaks tell what clients ask for.
+        // with() adds a value to a recent peak, and returns that peak.
         long peak = connection.peak.with(connection.load + cost, now);
         long heaviest = user.childPeak.with(peak, now);
         long othersLoad = user.load - connection.load;
         // The limits stay on long enough to cover this connection's next call.
-        long nanos = Math.clamp(2 * (now - connection.lastNanos), NANOS_MIN, NANOS_MAX);
-        boolean isCounted = isOn() && connection.lightPeriod == period;
+        long holdNanos = Math.clamp(2 * (now - connection.lastNanos), NANOS_MIN, NANOS_MAX);
+        boolean isCountedAsLight = isOn() && connection.lightPeriod == period;
         Flow keyspace = connection.above(Flow.KEYSPACE);
         if (allLoad > keyspace.load) {
-            shared.keepUntil(now + nanos);
+            shared.keepUntil(now + holdNanos);
         } else if (isAnotherUsedElsewhere(keyspace)) {
             shared.keepUntil(now + NANOS_MIN);
         }
         if (peak < Costs.LARGE) {
-            protectBacklogVictim(nanos, now);
+            protectBacklogVictim(holdNanos, now);
         }
         if (allLoad > user.load) {
-            keepOn(nanos, now);
+            // Jobs of another user or keyspace run or wait.
+            keepOn(holdNanos, now);
             hasOtherReason = true;
         } else if (isAnotherUsedElsewhere(keyspace)) {
-            raise(now);
+            keepOnForAbsentVictim(now);
         } else if (othersLoad >= HARMFUL_COST && Math.min(heaviest, othersLoad) > UNEVEN * peak) {
-            keepOn(nanos, now);
-            if (!isCounted) {
+            // This connection is light: it asks for far less than another one of its user.
+            keepOn(holdNanos, now);
+            if (!isCountedAsLight) {
                 connection.lightPeriod = period;
                 connection.lightPeak = peak;
                 lightConnections++;
             }
-        } else if (isCounted && peak >= 2 * connection.lightPeak && UNEVEN * peak >= heaviest) {
+        } else if (isCountedAsLight
+                && peak >= 2 * connection.lightPeak
+                && UNEVEN * peak >= heaviest) {
             // The connection seemed light only because it began its work a moment later than the
             // others. So it is no longer a reason for the limits.
             connection.lightPeriod = 0;
@@ -111,13 +117,13 @@ final class ContentionDetector {
         user.lastNanos = now;
     }
 
-    private void protectBacklogVictim(long nanos, long now) {
+    private void protectBacklogVictim(long holdNanos, long now) {
         if (backlog.isSet()) {
-            backlogVictim.keepUntil(now + nanos);
+            backlogVictim.keepUntil(now + holdNanos);
         }
     }
 
-    /** Tells to which keyspaces other members have written lately. */
+    /** Records the keyspaces to which other members have written lately. */
     void usedElsewhere(List<Flow> keyspaces) {
         usedElsewhere = keyspaces;
     }
@@ -130,31 +136,31 @@ final class ContentionDetector {
     /** Call this when a large write finds no room. */
     void largeWritesPileUp(long now) {
         backlog.keepUntil(now + NANOS_MIN);
-        raise(now);
+        keepOnForAbsentVictim(now);
     }
 
     /** Call this when other members write far less than this one. */
     void crowdsOthers(long now) {
         protectBacklogVictim(NANOS_MIN, now);
-        raise(now);
+        keepOnForAbsentVictim(now);
     }
 
     /**
      * Switches the limits on for a second, for a victim that has made no call here: it is on
      * another member, or has yet to come.
      */
-    private void raise(long now) {
+    private void keepOnForAbsentVictim(long now) {
         keepOn(NANOS_MIN, now);
         hasOtherReason = true;
     }
 
-    private void keepOn(long nanos, long now) {
+    private void keepOn(long holdNanos, long now) {
         if (!isOn()) {
             period++;
             lightConnections = 0;
             hasOtherReason = false;
         }
-        on.keepUntil(now + nanos);
+        on.keepUntil(now + holdNanos);
     }
 
     /** Clears the flags whose time is over. */

@@ -6,13 +6,16 @@ package dev.plinth.server.fair;
  * ConcurrencyLimit} measures how much cost this machine completes in a given time.
  */
 public final class Costs {
-    /** An operation that goes through the log or to another thread, without its bytes. */
+    /**
+     * The fixed cost of an operation that goes through the log or to another thread. Its bytes cost
+     * extra.
+     */
     public static final long CALL = 2048;
 
-    /** A call that an event loop serves itself. */
+    /** The cost of a call that an event loop serves itself. */
     public static final long SHORT_CALL = 1024;
 
-    /** Work whose size nobody knows beforehand. */
+    /** The cost assumed for work whose size is not known beforehand. */
     public static final long UNKNOWN = 64 << 10;
 
     /**

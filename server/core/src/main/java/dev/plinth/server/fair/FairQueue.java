@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * lower. The overtaking jobs may together cost only as much as the larger job, so they cannot
  * starve it.
  *
- * <p>Guarded by the scheduler's lock. Take a child out before its tag or next cost changes.
+ * <p>Guarded by the scheduler's lock. Remove a child from the queue before its tag or the cost of
+ * its next job changes, because they determine its place.
  */
 final class FairQueue {
     /** The lowest cost in each size class. */
@@ -28,7 +29,7 @@ final class FairQueue {
     /** The children, by the size class of their next job. */
     private final List<NavigableSet<FlowState>> classes = new ArrayList<>(CLASS_COSTS.length);
 
-    /** The cost of the jobs that have overtaken since a larger one started in its turn. */
+    /** The cost of the jobs that have overtaken since a larger job last started. */
     private long overtakingCost;
 
     FairQueue() {
@@ -58,7 +59,10 @@ final class FairQueue {
         return children.isEmpty() ? null : children.first();
     }
 
-    /** The child with the lowest tag in this class and those above it. */
+    /**
+     * The child with the lowest tag in this size class and the higher ones; null if they are all
+     * empty.
+     */
     private @Nullable FlowState dueFrom(int sizeClass) {
         FlowState due = null;
         for (int i = sizeClass; i < classes.size(); i++) {

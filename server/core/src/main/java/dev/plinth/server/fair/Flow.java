@@ -8,9 +8,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * A source of calls that gets a fair share from the {@link Scheduler}: a keyspace, one of its
  * users, or one of that user's connections. Flows form a tree with these three levels below the
- * root, which is the process. The main store counts as a keyspace here. Any thread.
+ * root, which is the process. The main store counts as a keyspace here. Any thread may call the
+ * public methods.
  */
 public final class Flow {
+    // The levels of the tree. The root has level 0.
     static final int KEYSPACE = 1;
     static final int USER = 2;
     static final int CONNECTION = 3;
@@ -68,11 +70,12 @@ public final class Flow {
      */
     @Nullable SharedLog log;
 
-    // A connection's estimates. Without a lock, since a lost update does no harm.
+    // The state of a connection's batching, read estimates and sampling. It has no lock, since a
+    // lost update does no harm.
     private long batchCost;
     private final ReadCosts readCosts = new ReadCosts();
     private long noticedNanos;
-    private long unseenCost;
+    private long skippedCost;
     private long sampledNanos;
 
     Flow(Scheduler scheduler, @Nullable Flow parent, Object key) {
@@ -82,15 +85,17 @@ public final class Flow {
         this.key = key;
         this.children = level == CONNECTION ? Map.of() : new ConcurrentHashMap<>();
         this.lastNanos = scheduler.nowNanos();
+        // Start in the past, so that the first short call is reported and the first write gets a
+        // job.
         this.noticedNanos = lastNanos - NOTICE_NANOS;
         this.sampledNanos = noticedNanos;
     }
 
     /**
-     * Finds or creates a connection in this keyspace.
+     * Finds or creates the flow of a connection. Call this on a keyspace's flow.
      *
-     * @param user empty for all that have no name
-     * @param connection anything that identifies it
+     * @param user the user's name; empty for all anonymous clients
+     * @param connection any object that identifies the connection
      */
     public Flow connection(String user, Object connection) {
         Flow owner = children.computeIfAbsent(user, name -> new Flow(scheduler, this, name));
@@ -185,17 +190,21 @@ public final class Flow {
         }
         long now = scheduler.nowNanos();
         long elapsed = now - sampledNanos;
-        long unseen = unseenCost + cost;
-        if (elapsed < SAMPLE_NANOS && unseen < SAMPLE_COST) {
-            unseenCost = unseen;
+        long skipped = skippedCost + cost;
+        if (elapsed < SAMPLE_NANOS && skipped < SAMPLE_COST) {
+            skippedCost = skipped;
             return 0;
         }
-        unseenCost = 0;
+        skippedCost = 0;
         sampledNanos = now;
-        return elapsed < 2 * SAMPLE_NANOS ? unseen : cost;
+        // After a longer gap, the skipped writes are no longer part of the current load.
+        return elapsed < 2 * SAMPLE_NANOS ? skipped : cost;
     }
 
-    /** Adds work to the batch of {@link #addShortCall}. */
+    /**
+     * Adds a cost to this connection's batch. A later {@link #addShortCall} returns it with the
+     * rest of the batch.
+     */
     public void addToBatch(long cost) {
         batchCost += cost;
     }

@@ -48,7 +48,8 @@ final class FlowState implements Comparable<FlowState> {
     int running;
     int waiting;
 
-    // Only for a keyspace; see WriteThrottle.
+    // The pause that WriteThrottle imposes on a keyspace that floods the member with writes. Other
+    // flows do not use these fields.
     boolean isPausing;
     long pauseBeginNanos;
     long pauseEndNanos;
@@ -64,15 +65,16 @@ final class FlowState implements Comparable<FlowState> {
 
     private int busyChildren;
 
-    /** Orders equal tags. */
-    private long number;
+    /** The order in which the siblings were queued, which decides between equal tags. */
+    private long queueOrder;
 
     /** The lowest tag with which a child can begin to wait. */
     private long childTagMin;
 
-    private long childNumbers;
+    private long nextChildOrder;
 
-    // Null until something waits.
+    // Both are null until something waits. Only a connection has jobs, and only the other flows
+    // have waiting children.
     private @Nullable FairQueue waitingChildren;
     private @Nullable SequencedSet<Job> jobs;
 
@@ -84,7 +86,9 @@ final class FlowState implements Comparable<FlowState> {
 
     @Override
     public int compareTo(FlowState other) {
-        return tag != other.tag ? Long.compare(tag, other.tag) : Long.compare(number, other.number);
+        return tag != other.tag
+                ? Long.compare(tag, other.tag)
+                : Long.compare(queueOrder, other.queueOrder);
     }
 
     private boolean isBusy() {
@@ -100,7 +104,7 @@ final class FlowState implements Comparable<FlowState> {
     }
 
     /**
-     * Whether a job fits into this flow's part of the limit. The process and the keyspaces may
+     * Whether a job fits into this flow's share of the limit. The process and the keyspaces may
      * exceed theirs by one call, so that large calls start too. Users and connections may not,
      * because a client can have any number of them.
      */
@@ -143,12 +147,13 @@ final class FlowState implements Comparable<FlowState> {
     }
 
     /**
-     * Updates the counts of this flow and its ancestors.
+     * Updates the counts of this flow and its ancestors. A flow enters its parent's queue with its
+     * first waiting job, and leaves it with its last.
      *
      * @param runs 1 if a job of this cost begins to run, -1 if it ends, otherwise 0
      * @param waits 1 if a job begins to wait, -1 if it stops waiting, otherwise 0
      */
-    private void count(int runs, int waits, long cost) {
+    private void updateCounts(int runs, int waits, long cost) {
         boolean wasBusy = isBusy();
         running += runs;
         runningCost += runs * cost;
@@ -165,7 +170,7 @@ final class FlowState implements Comparable<FlowState> {
         } else if (waits < 0 && waiting == 0) {
             parent.waitingChildren().remove(this);
         }
-        parent.count(runs, waits, cost);
+        parent.updateCounts(runs, waits, cost);
     }
 
     private FairQueue waitingChildren() {
@@ -176,16 +181,16 @@ final class FlowState implements Comparable<FlowState> {
     }
 
     private void enqueueChild(FlowState child) {
-        child.number = childNumbers++;
+        child.queueOrder = nextChildOrder++;
         waitingChildren().add(child);
     }
 
     void run(Job job) {
-        count(1, 0, job.cost);
+        updateCounts(/* runs= */ 1, /* waits= */ 0, job.cost);
     }
 
     void finish(Job job) {
-        count(-1, 0, job.cost);
+        updateCounts(/* runs= */ -1, /* waits= */ 0, job.cost);
     }
 
     /**
@@ -208,14 +213,14 @@ final class FlowState implements Comparable<FlowState> {
         }
         jobs.add(job);
         job.isWaiting = true;
-        count(0, 1, 0);
+        updateCounts(/* runs= */ 0, /* waits= */ 1, /* cost= */ 0);
         updateNextCost();
     }
 
     void dequeue(Job job) {
         Objects.requireNonNull(jobs).remove(job);
         job.isWaiting = false;
-        count(0, -1, 0);
+        updateCounts(/* runs= */ 0, /* waits= */ -1, /* cost= */ 0);
         updateNextCost();
     }
 
@@ -265,6 +270,7 @@ final class FlowState implements Comparable<FlowState> {
         return jobs != null ? jobs.getFirst() : waitingChildren().first().next();
     }
 
+    /** Adds the waiting jobs of this flow and those below it to {@code all}. */
     void collectWaiting(List<Job> all) {
         if (jobs != null) {
             all.addAll(jobs);
@@ -272,6 +278,7 @@ final class FlowState implements Comparable<FlowState> {
         waitingBelow().forEach(child -> child.collectWaiting(all));
     }
 
+    /** The children that have waiting jobs. */
     List<FlowState> waitingBelow() {
         return waitingChildren == null ? List.of() : waitingChildren.all();
     }

@@ -5,15 +5,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * A piece of work that asks the {@link Scheduler} for a <i>turn</i>, which is the permission to run
  * on a {@link Resource}. The objects that wait, such as a call's permit, extend this class, so that
- * scheduling them allocates nothing. A job whose turn has ended may ask for another one. Any
- * thread.
+ * scheduling them allocates nothing. A job whose turn has ended may ask for another one. Any thread
+ * may call its methods.
  */
 public abstract class Job {
     /** The result of {@link #requestTurn}. */
     public enum Outcome {
         /** The work may go on, and must {@link #endTurn} afterwards. */
         STARTED,
-        /** {@link #started} or {@link #dropped} follows, unless {@link #endTurn} comes first. */
+        /**
+         * The job waits. A call of {@link #started} or {@link #dropped} follows, unless {@link
+         * #endTurn} comes first.
+         */
         QUEUED,
         /**
          * The job does not run: the queue is full and its flow has more than its share of the
@@ -45,10 +48,10 @@ public abstract class Job {
     @Nullable Job newer;
 
     /**
-     * Asks to start.
+     * Asks the scheduler for a turn.
      *
-     * @param connection a flow of the lowest level
-     * @param cost see {@link Costs}; positive
+     * @param connection the flow of the connection on which the work has arrived
+     * @param cost the estimated cost in the units of {@link Costs}; must be positive
      * @param isExempt whether it skips the queue, which a few calls of each user may do at a time
      */
     public final Outcome requestTurn(
@@ -88,12 +91,15 @@ public abstract class Job {
         return own != null && own.flow.scheduler.tryKeepTurn(this, realCost);
     }
 
-    /** The wait is over. Runs on any thread, without a lock, and must neither block nor throw. */
+    /**
+     * Called when a queued job gets its turn. Runs on any thread, without a lock, and must neither
+     * block nor throw.
+     */
     protected abstract void started();
 
     /**
-     * The job no longer waits, and has not started. Runs on any thread, without a lock, and must
-     * neither block nor throw.
+     * Called when a queued job is removed from the queue without getting a turn. Runs on any
+     * thread, without a lock, and must neither block nor throw.
      *
      * @param isTimeout whether it has waited for too long; otherwise, its keyspace has closed
      */

@@ -11,26 +11,26 @@ final class QuickWrites {
     private static final long QUICK_NANOS = 1_250_000;
 
     /**
-     * After this many slow small writes in a row, the log counts as slow. Even during a flood, one
-     * of so many would find a quick log free.
+     * After this many slow small writes in a row, the log counts as slow. If the log were quick, at
+     * least one of so many writes would be quick too, even during a flood.
      */
     private static final int SLOW_WRITES_MAX = 200;
 
     /**
-     * How long a quick write counts as evidence. The leader may move while hardly anyone makes
-     * small writes.
+     * How long a quick write counts as evidence. This time is limited because the leader may move
+     * far away while hardly anyone makes small writes.
      */
     private static final long MEMORY_NANOS = 30_000_000_000L;
 
     private int slowWrites = SLOW_WRITES_MAX;
-    private long endNanos;
+    private long evidenceEndNanos;
 
     /** Records the duration of a write that has just ended. */
     void wrote(Job job, long now) {
         if (now - job.sinceNanos <= QUICK_NANOS) {
             slowWrites = 0;
-            endNanos = now + MEMORY_NANOS;
-        } else if (now - endNanos >= 0) {
+            evidenceEndNanos = now + MEMORY_NANOS;
+        } else if (now - evidenceEndNanos >= 0) {
             slowWrites = SLOW_WRITES_MAX;
         } else if (job.cost < Costs.LARGE && slowWrites < SLOW_WRITES_MAX) {
             slowWrites++;

@@ -4,14 +4,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One limit of {@code --client-limits}: how many calls and bytes per second the matching calls may
- * use on one member. It holds in each keyspace separately.
+ * use on one member. It applies in each keyspace separately.
  *
  * @param keyspace a name, or {@link #EACH}
- * @param user a name, {@link #EACH} for a limit that each user has alone, or null for one that all
- *     users share
+ * @param user a name, {@link #EACH} for a limit that each user has separately, or null for one that
+ *     all users share
  * @param prefix what one of a call's keys must begin with; null for all calls
  * @param callsPerSecond infinite for no limit
- * @param bytesPerSecond of requests and responses together; infinite for no limit
+ * @param bytesPerSecond the bytes of requests and responses together; infinite for no limit
  */
 public record RateLimit(
         String keyspace,

@@ -25,16 +25,29 @@ public final class RateLimitSyntax {
 
     private static final Pattern GAP = Pattern.compile("[\\s,;]*");
 
-    /** A blank ends a field, unless it stands between an amount and its unit. */
+    /**
+     * Matches a value without quotes. A blank ends it, unless it stands between an amount and its
+     * unit.
+     */
     private static final String UNQUOTED =
             "(?<=(?i:calls|bytes)=)[\\d.]+\\h+[a-zA-Z/]+|[^\\s,;\"']*";
 
+    /**
+     * Group 1 is the name. The value is in group 2 with double quotes, 3 with single quotes, or 4
+     * without.
+     */
     private static final Pattern FIELD =
             Pattern.compile("(\\w+)=(?:\"([^\"]*)\"|'([^']*)'|(" + UNQUOTED + "))(?=[\\s,;]|$)");
+
+    /**
+     * The groups are the number, the multiplier, the i of a binary multiplier, and the b for bytes.
+     */
     private static final Pattern AMOUNT =
             Pattern.compile("(\\d+(?:\\.\\d+)?)\\h*(?:([kmg])(i)?)?(b)?(?:/s)?");
 
     private final List<RateLimit> limits = new ArrayList<>();
+
+    // The parts of the limit that is being read.
     private final Map<String, String> subjects = new HashMap<>();
     private final Map<String, Double> amounts = new HashMap<>();
     private final List<String> fields = new ArrayList<>();
@@ -83,7 +96,7 @@ public final class RateLimitSyntax {
         }
         fields.add(field.group());
         if (AMOUNTS.contains(name)) {
-            amounts.put(name, amount(field.group(), value, name.equals("bytes")));
+            amounts.put(name, amount(field.group(), value, /* isBytes= */ name.equals("bytes")));
             return;
         }
         boolean isPrefix = name.equals("prefix");

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Enforces the {@link RateLimit}s of one keyspace. Each limit works like a token bucket, so a
  * client that has been quiet may use a second's worth at once. A call waits only until the earlier
  * calls are paid for, and its own size delays the next call. So no call is too large to ever pass.
- * Any thread.
+ * Thread-safe.
  */
 public final class RateLimiter {
     /** The result of {@link #admit} for a call that would wait too long. */
@@ -43,6 +43,7 @@ public final class RateLimiter {
         }
 
         void use(long amount, long nowNanos) {
+            // A negative debt is credit, of which at most one second can be saved up.
             double debt = Math.max(paidNanos - nowNanos, -SECOND) + amount * nanosEach;
             paidNanos = nowNanos + (long) Math.min(debt, DEBT_NANOS_MAX);
         }
@@ -70,6 +71,9 @@ public final class RateLimiter {
     private int sweepSize = FIRST_SWEEP_SIZE;
 
     /**
+     * Selects the limits of one keyspace: those that name it, and those for each keyspace unless it
+     * has its own for the same user and prefix.
+     *
      * @param all the limits of all keyspaces
      * @param clock monotonic nanoseconds
      */
@@ -98,7 +102,8 @@ public final class RateLimiter {
     }
 
     /**
-     * The limits that concern a call.
+     * Returns the keys of the buckets that a call is charged to, one for each limit that applies to
+     * it.
      *
      * @param hasKeyBelow whether one of the call's keys begins with a prefix
      */
@@ -138,6 +143,7 @@ public final class RateLimiter {
         for (BucketKey bucketKey : bucketKeys) {
             bucket(bucketKey, now).calls().use(1, now);
         }
+        // The request's bytes count like those of a response.
         sent(bucketKeys, bytes);
         return waitNanos;
     }

@@ -11,15 +11,17 @@ import java.util.Arrays;
  * reads. The time that a read takes beyond that becomes a debt, and a small part of the debt is
  * added to each later estimate. So costly reads among cheap ones are not free.
  *
- * <p>Any thread. It has no lock, since a lost update does no harm.
+ * <p>Any thread may call this class. It has no lock, since a lost update does no harm.
  */
 final class ReadCosts {
     private static final int SAMPLES = 8;
+
+    /** Each read pays off one of this many parts of the debt. */
     private static final int DEBT_PARTS = 256;
 
     /**
-     * Without contention, excess time up to this is put down to a stall of the process, and adds no
-     * debt.
+     * Without contention, excess time up to this is attributed to a stall of the process, and adds
+     * no debt.
      */
     private static final long STALL_NANOS_MAX = 50_000_000;
 
@@ -48,6 +50,7 @@ final class ReadCosts {
 
     /** Records the size of a read's response, and the read's duration. */
     void add(long bytes, long nanos, boolean isContended) {
+        // This is a moving average, in which the newest response weighs a quarter.
         usualBytes += (bytes - usualBytes) / 4;
         long excess = nanos - quickestNanos;
         long owed = isContended || excess > STALL_NANOS_MAX ? excess : 0;

@@ -16,11 +16,11 @@ final class RecentPeak {
 
     /** Adds a value, and returns the peak. */
     long with(long value, long nowNanos) {
-        long now = nowNanos >> PERIOD_BITS;
-        if (now > period) {
-            previous = now == period + 1 ? current : 0;
+        long nowPeriod = nowNanos >> PERIOD_BITS;
+        if (nowPeriod > period) {
+            previous = nowPeriod == period + 1 ? current : 0;
             current = 0;
-            period = now;
+            period = nowPeriod;
         }
         current = Math.max(current, value);
         return Math.max(current, previous);

@@ -1,8 +1,8 @@
 package dev.plinth.server.fair;
 
-/** What calls compete for. Each has its own concurrency limit and its own queue. */
+/** The resources that calls compete for. Each has its own concurrency limit and its own queue. */
 public enum Resource {
-    /** The logs, and the threads that apply them. */
+    /** The raft logs of all stores, and the threads that apply their entries. */
     WRITES,
     /** The threads that read ranges. */
     READS,
@@ -12,6 +12,6 @@ public enum Resource {
     SOCKETS,
     /** The threads that hash passwords. */
     PASSWORDS,
-    /** The threads that go through whole databases. */
+    /** The threads that work through whole databases, for example to hash them. */
     COMPUTATIONS
 }

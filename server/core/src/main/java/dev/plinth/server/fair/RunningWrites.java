@@ -25,7 +25,7 @@ final class RunningWrites {
         newest = job;
     }
 
-    /** Does nothing if the job is not here. */
+    /** Unlinks a job. Does nothing if the job is not in the list. */
     void remove(Job job) {
         Job older = job.older;
         Job newer = job.newer;

@@ -17,16 +17,17 @@ import java.util.function.LongSupplier;
  * between keyspaces, then their users, then their connections. Each of these is a {@link Flow}, and
  * each piece of work is a {@link Job}.
  *
- * <p>Everything behind the scheduler serves calls in their order of arrival. So it keeps those
- * queues short, with a {@link ConcurrencyLimit} for each resource, and lets the rest wait here in a
- * fair order ({@link FlowState}). A flow that is within its share of the limit starts at once even
- * if the limit is full. So neither a flood nor calls that are stuck keep it out.
+ * <p>Everything behind the scheduler serves calls in their order of arrival. So the scheduler keeps
+ * those later queues short, with a {@link ConcurrencyLimit} for each resource, and lets the rest
+ * wait here in a fair order ({@link FlowState}). A flow that is within its share of the limit
+ * starts at once even if the limit is full. So neither a flood nor calls that are stuck keep it
+ * out.
  *
  * <p>The limits apply only while some client could be delayed by others ({@link
  * ContentionDetector}). Otherwise, everything starts at once, and only a sample of a busy
  * connection's writes become jobs ({@link Flow#sample}).
  *
- * <p>Any thread. No job is called with the lock held.
+ * <p>Thread-safe. A job's callbacks never run with the lock held.
  */
 public final class Scheduler {
     /**
@@ -38,7 +39,10 @@ public final class Scheduler {
     /** How many jobs of one user may run at a time after skipping the queue. */
     static final int EXEMPT_RUNNING_MAX = 4;
 
-    /** One write is being copied while the other is synced. */
+    /**
+     * This many writes may run however large they are, unless the limit is strict. One can then be
+     * copied while the other is synced.
+     */
     private static final int WRITES_MIN = 2;
 
     /** The flow of a user or a connection is removed after it has been idle for this long. */
@@ -71,7 +75,8 @@ public final class Scheduler {
 
     /**
      * @param clock monotonic nanoseconds
-     * @param machineLoad the busy part of the processors since the last call; negative if unknown
+     * @param machineLoad returns the fraction of the time that the processors were busy since the
+     *     last call; negative if unknown
      * @param threads how many reads or computations can make progress at a time
      * @param patienceNanos how long a write may wait
      */
@@ -92,16 +97,19 @@ public final class Scheduler {
             int callsMin = resource == Resource.WRITES ? WRITES_MIN : Math.max(2, threads);
             limits.put(resource, new ConcurrencyLimit(callsMin, sweptNanos));
         }
-        this.root = new Flow(this, null, "");
+        this.root = new Flow(this, /* parent= */ null, /* key= */ "");
     }
 
-    /** Returns a resource's limit, after updating whether that limit is strict. */
+    /**
+     * Returns a resource's limit, after updating whether that limit is strict. A strict limit aims
+     * at a shorter delay, and so may let only one large write run at a time.
+     */
     private ConcurrencyLimit limitOf(Resource resource) {
         ConcurrencyLimit limit = Objects.requireNonNull(limits.get(resource));
-        boolean runsSingly = contention.hasBacklogVictim() && quickWrites.areSeen();
+        boolean limitsLargeWrites = contention.hasBacklogVictim() && quickWrites.areSeen();
         limit.isStrict =
                 resource == Resource.WRITES
-                        && (contention.isShared() || runsSingly)
+                        && (contention.isShared() || limitsLargeWrites)
                         && throttle.isMachineBusy();
         return limit;
     }
@@ -124,7 +132,7 @@ public final class Scheduler {
     }
 
     /**
-     * Removes a keyspace, and drops its waiting jobs. Later ones are refused. Its running ones no
+     * Removes a keyspace, and drops its waiting jobs. Later jobs are refused. Its running jobs no
      * longer count, because the threads that would end them may have stopped.
      */
     public void close(Flow keyspace) {
@@ -178,7 +186,7 @@ public final class Scheduler {
             job.flowState = state;
             job.cost = cost;
             job.isExempt = skipsQueue;
-            addLoad(connection, job, 1);
+            addLoad(connection, job, /* sign= */ 1);
             if (starts) {
                 start(job, now);
                 return Job.Outcome.STARTED;
@@ -190,6 +198,7 @@ public final class Scheduler {
         }
     }
 
+    /** Tells the contention detector if a large write finds no room in the limit. */
     private void lookForBacklog(Resource resource, long cost, long now) {
         if (resource == Resource.WRITES
                 && cost >= Costs.LARGE
@@ -203,7 +212,7 @@ public final class Scheduler {
      * of it.
      */
     private static boolean isFull(FlowState state, FlowState all) {
-        // A stream has one job at most, and its events cannot be refused.
+        // A watch stream has one job at most, and its events cannot be refused.
         return state.resource != Resource.DELIVERIES
                 && all.waiting >= WAITING_MAX
                 && state.waiting + 1 > state.share() * WAITING_MAX;
@@ -230,6 +239,8 @@ public final class Scheduler {
         if (all.waiting > 0) {
             state.charge(job.cost, limit);
         }
+        // A light job starts on an almost idle resource, so its duration shows the limit how long a
+        // call takes with nothing ahead of it.
         boolean isLight =
                 all.runningCost < ConcurrencyLimit.COST_MIN || all.running < limit.callsMin;
         state.run(job);
@@ -253,6 +264,7 @@ public final class Scheduler {
                 job.sinceNanos = now;
                 if (job.flowState.resource == Resource.WRITES
                         && !job.flowState.flow.above(Flow.KEYSPACE).isGone()) {
+                    // Put the job at the end of the list, which is ordered by start time.
                     writes.remove(job);
                     writes.add(job);
                 }
@@ -286,7 +298,7 @@ public final class Scheduler {
                 throttle.wrote(keyspace, job, limitOf(Resource.WRITES), contention, now);
             }
             if (hasRun && isMeasured) {
-                measure(job, state, all.waiting > 0, now);
+                measure(job, state, /* hasWaiters= */ all.waiting > 0, now);
             }
             takeOut(job);
             contention.review(now);
@@ -324,7 +336,7 @@ public final class Scheduler {
         if (state.resource == Resource.WRITES) {
             SharedLog log = Objects.requireNonNull(state.flow.above(Flow.KEYSPACE).log);
             limit.othersWrote(log.wrote(job.cost));
-            limit.wrote(job, root.state(Resource.WRITES).running == 1, now);
+            limit.wrote(job, /* endsAlone= */ root.state(Resource.WRITES).running == 1, now);
             quickWrites.wrote(job, now);
             if (log.crowdsOthers(now)) {
                 contention.crowdsOthers(now);
@@ -343,7 +355,8 @@ public final class Scheduler {
             }
             if (started.size() > 1 && keyspace.runningCost > 2 * ConcurrencyLimit.COST_MIN) {
                 // The first of these writes have started on an idle resource, but share a sync with
-                // the rest. Measuring them as light calls would raise the limit's base.
+                // the rest. Measuring them as light calls would overestimate the time that a single
+                // write takes.
                 started.forEach(job -> job.lightLoad = 0);
             }
         }
@@ -361,7 +374,7 @@ public final class Scheduler {
             } else {
                 state.finish(job);
             }
-            addLoad(state.flow, job, -1);
+            addLoad(state.flow, job, /* sign= */ -1);
         }
         job.flowState = null;
     }
@@ -409,14 +422,14 @@ public final class Scheduler {
             }
             root.state(Resource.WRITES).collectWaiting(late);
             if (!late.isEmpty()) {
-                // A log without a quorum finishes nothing. All other work ends soon.
+                // Only writes can be stuck, if their log has no quorum. All other work ends soon.
                 limitOf(Resource.WRITES).raiseIfStuck(now);
             }
             late.removeIf(job -> now - job.sinceNanos < patienceNanos);
             late.forEach(this::takeOut);
             forgetLostWrites(started, now);
             contention.review(now);
-            throttle.secondPassed(load, readLogs());
+            throttle.secondPassed(load, collectOthersWrites());
             for (Resource resource : RESOURCES) {
                 startWaiting(root.state(resource), started, now);
             }
@@ -430,10 +443,10 @@ public final class Scheduler {
     }
 
     /**
-     * Tells the contention detector where other members have written since the last call. Returns
-     * the cost.
+     * Tells the contention detector to which keyspaces other members have written since the last
+     * call. Returns the total cost of their writes.
      */
-    private long readLogs() {
+    private long collectOthersWrites() {
         List<Flow> used = new ArrayList<>();
         long total = 0;
         for (Flow keyspace : root.children.values()) {

@@ -10,18 +10,22 @@ import java.util.function.LongSupplier;
 final class SharedLog {
     private static final long PERIOD_NANOS = 250_000_000;
 
+    /** Returns the total cost of all that other members have written to the log so far. */
     private final LongSupplier othersTotal;
-    private long seenTotal;
-    private long askedTotal;
-    private long periodNanos;
+
+    private long totalAtLastWrite;
+    private long totalAtLastTake;
+    private long periodStartNanos;
+
+    // The cost of what was written in the current period.
     private long own;
     private long others;
 
     SharedLog(LongSupplier othersTotal, long nowNanos) {
         this.othersTotal = othersTotal;
-        this.seenTotal = othersTotal.getAsLong();
-        this.askedTotal = seenTotal;
-        this.periodNanos = nowNanos;
+        this.totalAtLastWrite = othersTotal.getAsLong();
+        this.totalAtLastTake = totalAtLastWrite;
+        this.periodStartNanos = nowNanos;
     }
 
     /**
@@ -30,27 +34,30 @@ final class SharedLog {
      */
     long wrote(long cost) {
         long total = othersTotal.getAsLong();
-        long news = total - seenTotal;
-        seenTotal = total;
+        long addedByOthers = total - totalAtLastWrite;
+        totalAtLastWrite = total;
         own += cost;
-        others += news;
-        return news;
+        others += addedByOthers;
+        return addedByOthers;
     }
 
     /** The cost of what other members have written since the last call. */
     long takeOthersCost() {
-        long before = askedTotal;
-        askedTotal = othersTotal.getAsLong();
-        return askedTotal - before;
+        long before = totalAtLastTake;
+        totalAtLastTake = othersTotal.getAsLong();
+        return totalAtLastTake - before;
     }
 
-    /** Whether a period has just ended in which others wrote, but far less than this member. */
+    /**
+     * Ends the current period if its time is over. Returns true if it has done so, and other
+     * members wrote in that period, but less than half as much as this member.
+     */
     boolean crowdsOthers(long nowNanos) {
-        if (nowNanos - periodNanos < PERIOD_NANOS) {
+        if (nowNanos - periodStartNanos < PERIOD_NANOS) {
             return false;
         }
         boolean crowds = others > 0 && others < own / 2;
-        periodNanos = nowNanos;
+        periodStartNanos = nowNanos;
         own = 0;
         others = 0;
         return crowds;

@@ -12,7 +12,7 @@ final class TimedFlag {
         return isSet;
     }
 
-    /** Sets the flag until at least this time. */
+    /** Sets the flag until at least this reading of the monotonic clock. */
     void keepUntil(long nanos) {
         if (!isSet) {
             endNanos = nanos;

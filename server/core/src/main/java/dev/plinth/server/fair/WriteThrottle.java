@@ -8,10 +8,11 @@ import java.util.function.ObjLongConsumer;
  * Makes a keyspace that floods a member with writes pause after each round. A round is as many
  * writes as the {@link ConcurrencyLimit} lets run together.
  *
- * <p>That limit counts only the work that a call waits for, so a flood can fill the processors all
- * the same. The flushes and the slowest member then fall behind, their backlog fills the heap, and
- * garbage collections stop all keyspaces. So while other keyspaces are in use, a flood pauses for
- * up to half of the time. The pauses shrink to nothing on a machine that has processors to spare.
+ * <p>That limit counts only the work that a call waits for, so a flood can still fill the
+ * processors with background work. The flushes of the database and the slowest member then fall
+ * behind, their backlog fills the heap, and garbage collections stop all keyspaces. So while other
+ * keyspaces are in use, a flood pauses for up to half of the time. The pauses shrink to nothing on
+ * a machine that has processors to spare.
  *
  * <p>Guarded by the scheduler's lock, except for {@link #readLoad}.
  */
@@ -47,14 +48,18 @@ final class WriteThrottle {
      */
     private double otherMembers;
 
-    // In this second.
+    // What this member has written in the current second, and whether there was a flood in it.
     private long ownCost;
     private volatile boolean hasFlood;
 
+    /** Whether there was a flood in the previous second. */
     private boolean hadFlood;
 
     /**
-     * @param alarm must lead to a call of {@link #ends} after so many nanoseconds
+     * Creates a throttle.
+     *
+     * @param alarm takes a keyspace and a delay in nanoseconds, after which it must cause a call of
+     *     {@link #ends}
      */
     WriteThrottle(DoubleSupplier machineLoad, ObjLongConsumer<FlowState> alarm) {
         this.alarm = alarm;
@@ -78,10 +83,13 @@ final class WriteThrottle {
             long now) {
         ownCost += done.cost;
         if (contention.hasBacklogVictim()) {
+            // Large writes delay another client. That alone causes no pause, but isMachineBusy()
+            // needs the load to be measured.
             hasFlood = true;
         }
         boolean isHuge = done.cost >= Costs.LARGE && limit.isTooSmallFor(done.cost);
         boolean isBacklog = keyspace.waiting * done.cost >= Costs.LARGE;
+        // Pause only while several keyspaces are in use.
         if (!contention.isShared() || !(isBacklog || isHuge)) {
             return;
         }
@@ -89,7 +97,7 @@ final class WriteThrottle {
         if (!keyspace.isPausing) {
             keyspace.pauseBeginNanos = now;
             keyspace.pausedCost = keyspace.runningCost;
-            long nanos = length(keyspace, now - done.sinceNanos);
+            long nanos = pauseNanos(keyspace, now - done.sinceNanos);
             if (nanos > 0) {
                 keyspace.isPausing = true;
                 keyspace.pauseEndNanos = now + nanos;
@@ -98,7 +106,7 @@ final class WriteThrottle {
         } else if (done.sinceNanos - keyspace.pauseBeginNanos < 0) {
             // The pause counts from the end of the round. Writes that have started during the pause
             // do not extend it.
-            long end = now + length(keyspace, now - done.sinceNanos);
+            long end = now + pauseNanos(keyspace, now - done.sinceNanos);
             keyspace.pauseEndNanos += Math.max(0, end - keyspace.pauseEndNanos);
         }
     }
@@ -107,7 +115,8 @@ final class WriteThrottle {
      * The length of a pause after a round that took this long. At its full length, it ensures that
      * all flooding keyspaces, here and on other members, together write for half of the time.
      */
-    private long length(FlowState keyspace, long tookNanos) {
+    private long pauseNanos(FlowState keyspace, long tookNanos) {
+        // Count the keyspaces that have waiting writes, and this one in any case.
         int flooding =
                 Objects.requireNonNull(keyspace.parent).countWaitingBelow()
                         + (keyspace.waiting == 0 ? 1 : 0);
@@ -119,7 +128,10 @@ final class WriteThrottle {
         return Math.min(NANOS_MAX, (long) (busyNanos * (2 * writers - 1) * step / STEPS));
     }
 
-    /** Ends a pause and returns true, or sets the alarm again if the pause has been extended. */
+    /**
+     * Ends a pause and returns true, or sets the alarm again and returns false if the pause has
+     * been extended.
+     */
     boolean ends(FlowState keyspace, long now) {
         keyspace.isPausing = keyspace.pauseEndNanos - now > 0;
         if (keyspace.isPausing) {
@@ -142,7 +154,7 @@ final class WriteThrottle {
      * @param othersCost what the other members have written to all logs
      */
     void secondPassed(double load, long othersCost) {
-        // The first reading also covers the time before the flood.
+        // Skip a flood's first reading, which also covers the time before the flood.
         if (hadFlood && load >= 0) {
             int change = load > LOAD_HIGH ? 2 : load < LOAD_LOW ? -1 : 0;
             step = Math.clamp(step + change, 0, STEPS);

@@ -14,9 +14,10 @@ public final class DataDirPath {
     private DataDirPath() {}
 
     /**
-     * Returns the place that has a member's files, and etcd's place if neither has any.
+     * Of these two readings of the path, returns the one that has a member's files, and etcd's if
+     * neither has any.
      *
-     * @throws IOException if each of them has a member
+     * @throws IOException if they are different directories, and both have a member's files
      */
     public static Path locate(Path given) throws IOException {
         if (!given.toString().contains("..")) {

@@ -45,7 +45,8 @@ public final class RunningParts implements AutoCloseable {
             try {
                 part.stop().close();
             } catch (Exception e) {
-                // Stop the other parts anyway; nothing is acknowledged any more.
+                // Stop the other parts anyway. That is safe, because the member acknowledges no
+                // more writes.
                 log.error("failed to stop", e, "part", part.name());
             }
         }

@@ -3,20 +3,21 @@ package dev.plinth.server.lifecycle;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Whether a process has finished its warm-up. It turns warm once, within a bounded time after its
- * member's start, and also if the warm-up fails. Any thread.
+ * Records whether a process has finished its warm-up, in which the JVM compiles the code that
+ * requests use. The process turns warm once, within a bounded time after its member's start, even
+ * if the warm-up fails. Thread-safe.
  */
 public final class WarmUpState {
     private final CompletableFuture<Void> warm = new CompletableFuture<>();
 
     private WarmUpState() {}
 
-    /** For a process whose warm-up has not ended. */
+    /** Creates the state of a process whose warm-up has not ended. */
     public static WarmUpState cold() {
         return new WarmUpState();
     }
 
-    /** For a member that does not warm up. */
+    /** Creates a state that is warm already, for a member that does not warm up. */
     public static WarmUpState warm() {
         WarmUpState warmUpState = new WarmUpState();
         warmUpState.markWarm();
@@ -35,7 +36,7 @@ public final class WarmUpState {
         var _ = warm.thenRun(action);
     }
 
-    /** Calling it again does nothing. */
+    /** Marks the process as warm, and runs the waiting actions. Calling this again does nothing. */
     public void markWarm() {
         warm.complete(null);
     }

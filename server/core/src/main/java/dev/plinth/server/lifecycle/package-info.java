@@ -1,4 +1,7 @@
-/** How a part refuses to start, when the process is warm, and in which order the parts stop. */
+/**
+ * The error of a failed start, the state of the process's warm-up, and the order in which a
+ * member's parts stop.
+ */
 @NullMarked
 package dev.plinth.server.lifecycle;
 

@@ -10,10 +10,11 @@ package dev.plinth.server.memory;
  *  shared    = leases + watchers + requests (+ calls, settings and tokens of keyspaces)
  * </pre>
  *
- * <p>The <i>spared</i> part is the heap that no limit hands out. The <i>budget</i> is the most
- * memory for the requests and responses of clients. Requests get what leases and watchers leave of
- * the shared part, up to the budget. So each of the three can be large, but not all at once. The
- * sums hold from a container of 256 MiB on.
+ * <p>The <i>spared</i> part is the heap that no limit hands out. The <i>log</i> is the raft entries
+ * that are kept in memory, and a <i>tenant</i> is a keyspace. The <i>budget</i> is the most memory
+ * for the requests and responses of clients. Requests get what leases and watchers leave of the
+ * shared part, up to the budget. So each of the three can be large, but not all at once. The sums
+ * hold for containers of at least 256 MiB.
  */
 public record MemoryPlan(long heapBytes) {
     /** The JVM's code, classes and threads, the network's buffers, and a little page cache. */
@@ -53,9 +54,9 @@ public record MemoryPlan(long heapBytes) {
     private static final long HEAP_BYTES_PER_STREAM = 32 << 10;
 
     /**
-     * The heap for a connection. One with TLS and an open watch takes 9 KiB. TLS needs 7 KiB more
-     * in native memory, and up to 8 KiB of unread data that nothing counts wait in the network's
-     * buffers.
+     * The heap that is planned for each connection. A connection with TLS and an open watch takes 9
+     * KiB. TLS needs 7 KiB more in native memory, and the network's buffers hold up to 8 KiB of
+     * unread data, which no limit counts.
      */
     static final long BYTES_PER_CONNECTION = 10 << 10;
 
@@ -63,25 +64,31 @@ public record MemoryPlan(long heapBytes) {
         return new MemoryPlan(Runtime.getRuntime().maxMemory());
     }
 
-    /** For new objects, connections, the write buffer and the member's own structures. */
+    /**
+     * The heap that is left for new objects, connections, the write buffer and the member's own
+     * structures.
+     */
     long sparedBytes() {
         return Math.max(SPARED_BYTES_MIN, heapBytes / HEAP_PARTS);
     }
 
-    /** For the log: first the entries that are not applied yet, then those for slow followers. */
+    /**
+     * The limit for the log in memory: first the entries that are not applied yet, then those for
+     * slow followers.
+     */
     public long logBytes() {
         return heapBytes / HEAP_PARTS;
     }
 
     /**
-     * For the proposals of other members that wait for the log. A member's own have the same limit,
-     * and are part of the budget.
+     * The limit for the proposals of other members that wait for the log. This member's own
+     * proposals have the same limit, and are part of the budget.
      */
     public long proposalBytes() {
         return heapBytes / HEAP_PARTS;
     }
 
-    /** For leases, watchers and requests together. */
+    /** The limit for leases, watchers and requests together. */
     public long sharedBytes() {
         return Math.max(SHARED_BYTES_MIN, heapBytes - sparedBytes() - logBytes() - proposalBytes());
     }
@@ -91,7 +98,7 @@ public record MemoryPlan(long heapBytes) {
         return Math.clamp(heapBytes / 2, SHARED_BYTES_MIN, sharedBytes());
     }
 
-    /** For leases and their keys. */
+    /** The limit for leases and their keys. */
     public long leaseBytes() {
         return Math.min(heapBytes / LEASE_HEAP_PARTS, sharedBytes() - REQUEST_BYTES_MIN);
     }
@@ -136,22 +143,22 @@ public record MemoryPlan(long heapBytes) {
                 heapBytes / HEAP_PARTS / BYTES_PER_CONNECTION, CONNECTIONS_MIN, Integer.MAX_VALUE);
     }
 
-    /** For the open calls of all keyspaces. */
+    /** The limit for the open calls of all keyspaces. */
     public long tenantCallBytes() {
         return sharedBytes() / TENANT_CALL_PARTS;
     }
 
-    /** For the users, roles, alarms and quotas of prefixes of all keyspaces. */
+    /** The limit for the users, roles, alarms and quotas of prefixes of all keyspaces. */
     public long tenantSettingBytes() {
         return tenantCallBytes() / 2;
     }
 
-    /** For the tokens of all keyspaces. */
+    /** The limit for the tokens of all keyspaces. */
     public long tenantTokenBytes() {
         return tenantCallBytes() / 4;
     }
 
-    /** For sorting keys while the index is rebuilt. */
+    /** The memory for sorting keys while the key index is rebuilt. */
     public int restoreBytes() {
         return (int) Math.min(RESTORE_BYTES_MAX, heapBytes / 4);
     }

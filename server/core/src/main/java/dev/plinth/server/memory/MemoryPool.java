@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * amount of more than half of the room may exceed the room, as long as all large amounts together
  * stay within a second limit.
  *
- * <p>Any thread. While nobody waits, taking and giving back cost one atomic operation each. No
+ * <p>Thread-safe. While nobody waits, taking and giving back cost one atomic operation each. No
  * waiter is called with the lock held.
  */
 public final class MemoryPool {
@@ -45,7 +45,10 @@ public final class MemoryPool {
         /** How much it waits for. Must not change. */
         long bytes();
 
-        /** The memory is now taken for it. */
+        /**
+         * Reports that the pool has taken the memory for this waiter, which must give it back
+         * later.
+         */
         void granted();
 
         /**
@@ -83,8 +86,11 @@ public final class MemoryPool {
     private long seconds;
 
     /**
+     * Creates an empty pool.
+     *
      * @param roomBytes the usual limit; may change
-     * @param largestBytes the limit for a large amount that is alone; may change
+     * @param largestBytes the limit for all large amounts together while an amount of more than
+     *     half of the room is being taken; may change
      */
     public MemoryPool(LongSupplier roomBytes, LongSupplier largestBytes) {
         this.roomBytes = roomBytes;
@@ -113,9 +119,10 @@ public final class MemoryPool {
      * @return the amount's index, or -1 if nobody needs them or all of them would not be enough
      */
     public synchronized int firstNeededOf(long[] amounts) {
+        // What would stay taken if all of the amounts were taken back.
         Taken rest = new Taken(small.taken.get(), large.taken.get());
         for (long amount : amounts) {
-            rest = rest.with(amount, -1);
+            rest = rest.with(amount, /* sign= */ -1);
         }
         int index = firstNeededOf(amounts, rest, small);
         return index >= 0 ? index : firstNeededOf(amounts, rest, large);
@@ -124,6 +131,7 @@ public final class MemoryPool {
     private int firstNeededOf(long[] amounts, Taken rest, Lane lane) {
         for (Map.Entry<Waiter, Long> waiter : lane.waiters.entrySet()) {
             long bytes = waiter.getKey().bytes();
+            // A difference of 1 may be only a moment, so a whole second needs at least 2.
             if (seconds - waiter.getValue() > 1 && fitsBeside(bytes, rest)) {
                 return firstNeededFor(bytes, amounts, rest);
             }
@@ -142,7 +150,7 @@ public final class MemoryPool {
         Taken spared = rest;
         int first = -1;
         for (int i = amounts.length - 1; i >= 0; i--) {
-            Taken more = spared.with(amounts[i], 1);
+            Taken more = spared.with(amounts[i], /* sign= */ 1);
             if (fitsBeside(bytes, more)) {
                 spared = more;
             } else if (amounts[i] > 0) {
@@ -159,7 +167,7 @@ public final class MemoryPool {
 
     /** Takes an amount and returns true, if it fits and no waiter is in its queue. */
     public boolean tryTake(long bytes) {
-        return laneOf(bytes).waiting == 0 && takeIfFits(bytes, 0);
+        return laneOf(bytes).waiting == 0 && takeIfFits(bytes, /* replacedBytes= */ 0);
     }
 
     /**
@@ -225,7 +233,10 @@ public final class MemoryPool {
         admit();
     }
 
-    /** Removes a waiter, unless it is being told already. */
+    /**
+     * Removes a waiter, unless it has left its queue already. In that case it still gets its
+     * callback.
+     */
     public void cancel(Waiter waiter) {
         if (remove(waiter)) {
             admit();
@@ -252,7 +263,9 @@ public final class MemoryPool {
     }
 
     private synchronized @Nullable Waiter nextThatFits(Lane lane) {
-        if (lane.waiters.isEmpty() || !takeIfFits(lane.waiters.firstEntry().getKey().bytes(), 0)) {
+        if (lane.waiters.isEmpty()
+                || !takeIfFits(
+                        lane.waiters.firstEntry().getKey().bytes(), /* replacedBytes= */ 0)) {
             return null;
         }
         lane.stalledSeconds = 0;
@@ -276,7 +289,10 @@ public final class MemoryPool {
         endStall(large);
     }
 
-    /** Turns waiters away until one fits. The first may just be too large for what is left. */
+    /**
+     * Refuses the waiters of a stalled queue one by one, until one fits. It does not refuse them
+     * all, because the first may just be too large for what is left.
+     */
     private void endStall(Lane lane) {
         admit(lane);
         for (Waiter next = nextStalled(lane); next != null; next = nextStalled(lane)) {

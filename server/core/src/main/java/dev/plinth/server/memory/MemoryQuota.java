@@ -4,9 +4,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How much of one kind of memory a store may use, where a store is the main store or a keyspace. A
- * store that is alone may use all that the process has of this kind. While there are keyspaces, an
- * {@link Allocation} sets its limit. Any thread.
+ * Says how much of one kind of memory a store may use, where a store is the main store or a
+ * keyspace. A store that is alone may use all that the process has of this kind. While there are
+ * keyspaces, an {@link Allocation} sets its limit. Thread-safe.
  */
 public final class MemoryQuota {
     /** The store's part of the memory, while others share it. Its methods must not block. */
@@ -30,7 +30,7 @@ public final class MemoryQuota {
     private volatile LongSupplier used = () -> 0;
     private volatile @Nullable Allocation allocation;
 
-    /** A quota for a process that has this much. */
+    /** Creates a quota for a process that has {@code totalBytes} of this kind of memory. */
     public static MemoryQuota of(long totalBytes) {
         return new MemoryQuota().withTotal(() -> totalBytes);
     }
@@ -70,19 +70,19 @@ public final class MemoryQuota {
         return used.getAsLong();
     }
 
-    /** See {@link Allocation#limitBytes}. */
+    /** How much the store may use now, including what it uses already. */
     public long limitBytes() {
         Allocation present = allocation;
         return present == null ? totalBytes() : present.limitBytes();
     }
 
-    /** See {@link Allocation#maxBytes}. */
+    /** How much the store may use if the other stores use nothing. */
     public long maxBytes() {
         Allocation present = allocation;
         return present == null ? totalBytes() : present.maxBytes();
     }
 
-    /** See {@link Allocation#reportShortage}. */
+    /** Tells the allocation, if there is one, that the store needs more than its limit. */
     public void reportShortage() {
         Allocation present = allocation;
         if (present != null) {
@@ -90,7 +90,7 @@ public final class MemoryQuota {
         }
     }
 
-    /** Call this when the store's use has changed. It costs one read while nobody shares. */
+    /** Call this when the store's use has changed. Without an allocation, it does nothing. */
     public void refresh() {
         Allocation present = allocation;
         if (present != null) {

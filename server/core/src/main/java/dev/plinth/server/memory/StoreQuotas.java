@@ -5,8 +5,8 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * One store's quotas: one for each part of the {@link MemoryPlan}, and one for the disk. Any
- * thread.
+ * One store's quotas: one for each part of the {@link MemoryPlan}, and one for the disk.
+ * Thread-safe.
  */
 public final class StoreQuotas {
     /** The kinds of memory that are limited separately. */
@@ -23,7 +23,9 @@ public final class StoreQuotas {
         UNRESERVED,
         /** Requests, watchers and leases together. */
         SHARED,
+        /** Leases and their keys. */
         LEASES,
+        /** The key index, which is in native memory. */
         INDEX,
         /** Users, roles, alarms and quotas of prefixes. Limited only in keyspaces. */
         SETTINGS,
@@ -54,8 +56,8 @@ public final class StoreQuotas {
         quotas.values().forEach(MemoryQuota::refresh);
     }
 
-    public void limitDisk(DiskQuota quotas) {
-        disk = quotas;
+    public void limitDisk(DiskQuota diskQuota) {
+        disk = diskQuota;
     }
 
     public DiskQuota disk() {

@@ -1,15 +1,15 @@
 package dev.plinth.server.observability;
 
 /**
- * The upper bounds of a histogram in ascending order. There is always an additional bucket without
- * a limit. Immutable.
+ * The upper bounds of a histogram's buckets in ascending order. There is always an additional
+ * bucket without a limit. Immutable.
  *
  * <p>For a metric that etcd has too, use etcd's bounds, so that dashboards can compare both
  * servers. Most of them double from bucket to bucket.
  */
 public final class Buckets {
     /** 1 ms to 8.192 s: etcd's buckets for syncs, commits and requests. */
-    public static final Buckets SYNC_SECONDS = doubling(0.001, 14);
+    public static final Buckets SYNC_SECONDS = doubling(/* first= */ 0.001, /* count= */ 14);
 
     private final double[] bounds;
 

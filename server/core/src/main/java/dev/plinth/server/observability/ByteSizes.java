@@ -2,7 +2,7 @@ package dev.plinth.server.observability;
 
 import java.util.Locale;
 
-/** Sizes as etcd and its tools print them, such as {@code 4.1 kB} and {@code 29 MB}. */
+/** Formats sizes as etcd and its tools print them, such as {@code 4.1 kB} and {@code 29 MB}. */
 public final class ByteSizes {
     private static final String[] UNITS = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
 

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Creates a span for each call, from the arrival of its headers to its end. The span has gRPC's
  * name for the method, and is a child of the span in the caller's W3C trace context. The
  * attributes, and the choice of results that count as server errors, follow OpenTelemetry's
- * conventions for gRPC. Any thread.
+ * conventions for gRPC. Thread-safe.
  */
 final class CallSpans implements Meter {
     private static final AttributeKey<String> SYSTEM = AttributeKey.stringKey("rpc.system");
@@ -50,8 +50,8 @@ final class CallSpans implements Meter {
         return span.isRecording() ? new Sampled(span) : Meter.NONE;
     }
 
+    /** Ends the span of a call that the sampler has chosen for recording. */
     private record Sampled(Span span) implements Meter {
-
         @Override
         public void ended(Status status) {
             span.setAttribute(CODE, (long) status.getCode().value());

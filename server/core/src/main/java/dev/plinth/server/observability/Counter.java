@@ -2,7 +2,7 @@ package dev.plinth.server.observability;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** A metric whose value only increases. Any thread; adding allocates nothing. */
+/** A metric whose value only increases. Thread-safe; adding allocates nothing. */
 public final class Counter implements Series {
     private final LongAdder value = new LongAdder();
 

@@ -6,7 +6,7 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The text formats of the metrics. Stateless, any thread.
+ * The text formats of the metrics. Stateless and thread-safe.
  *
  * <p>Both formats use the same names, because dashboards and alerts rely on etcd's. OpenMetrics
  * requires that the names of counters end in {@code _total}, so other counters have the type {@code
@@ -33,10 +33,10 @@ public enum ExpositionFormat {
     }
 
     /**
-     * The format for the values of the URL parameter {@code format}. We ignore the {@code Accept}
-     * header. etcd only has one format, but Prometheus asks for OpenMetrics whenever possible. In
-     * that format, a bound is written as {@code le="1.0"}, which does not match rules for etcd's
-     * {@code le="1"}.
+     * Chooses the format by the values of the URL parameter {@code format}. The {@code Accept}
+     * header is ignored, because Prometheus asks for OpenMetrics whenever possible, and etcd only
+     * has the other format. In OpenMetrics, a bound is written as {@code le="1.0"}, which does not
+     * match rules for etcd's {@code le="1"}.
      */
     public static ExpositionFormat asked(List<String> values) {
         return values.contains("openmetrics") ? OPEN_METRICS : PROMETHEUS;
@@ -72,17 +72,36 @@ public enum ExpositionFormat {
             }
         }
         out.append("# HELP ").append(name).append(' ');
-        escape(out, family.help(), this == OPEN_METRICS);
+        escape(out, family.help(), /* escapesQuotes= */ this == OPEN_METRICS);
         out.append("\n# TYPE ").append(name).append(' ').append(type).append('\n');
     }
 
     private void body(StringBuilder out, Family family, List<String> values, Series series) {
         switch (series) {
             case Counter counter ->
-                    line(out, family, "", values, null, number((double) counter.value()));
-            case Gauge gauge -> line(out, family, "", values, null, number((double) gauge.value()));
+                    line(
+                            out,
+                            family,
+                            /* suffix= */ "",
+                            values,
+                            /* bound= */ null,
+                            number((double) counter.value()));
+            case Gauge gauge ->
+                    line(
+                            out,
+                            family,
+                            /* suffix= */ "",
+                            values,
+                            /* bound= */ null,
+                            number((double) gauge.value()));
             case Sampled sampled ->
-                    line(out, family, "", values, null, number(sampled.value().getAsDouble()));
+                    line(
+                            out,
+                            family,
+                            /* suffix= */ "",
+                            values,
+                            /* bound= */ null,
+                            number(sampled.value().getAsDouble()));
             case Histogram histogram -> histogram(out, family, values, histogram);
         }
     }
@@ -97,8 +116,8 @@ public enum ExpositionFormat {
             String bound = i < buckets.count() ? number(buckets.bound(i)) : "+Inf";
             line(out, family, "_bucket", values, bound, Long.toString(below));
         }
-        line(out, family, "_sum", values, null, number(histogram.sum()));
-        line(out, family, "_count", values, null, Long.toString(below));
+        line(out, family, "_sum", values, /* bound= */ null, number(histogram.sum()));
+        line(out, family, "_count", values, /* bound= */ null, Long.toString(below));
     }
 
     private static void line(
@@ -126,17 +145,17 @@ public enum ExpositionFormat {
 
     private static void label(StringBuilder out, char separator, String name, String value) {
         out.append(separator).append(name).append("=\"");
-        escape(out, value, true);
+        escape(out, value, /* escapesQuotes= */ true);
         out.append('"');
     }
 
-    private static void escape(StringBuilder out, String text, boolean withQuotes) {
+    private static void escape(StringBuilder out, String text, boolean escapesQuotes) {
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);
             switch (c) {
                 case '\\' -> out.append("\\\\");
                 case '\n' -> out.append("\\n");
-                case '"' -> out.append(withQuotes ? "\\\"" : "\"");
+                case '"' -> out.append(escapesQuotes ? "\\\"" : "\"");
                 default -> out.append(c);
             }
         }
@@ -158,7 +177,8 @@ public enum ExpositionFormat {
      * Formats a number with as few digits as possible, and with an exponent where Go's 'g' format
      * uses one.
      *
-     * @param plainExponentMax numbers with a larger decimal exponent are written with it
+     * @param plainExponentMax the largest decimal exponent at which a number is still written
+     *     without an exponent
      */
     public static String shortest(double value, int plainExponentMax) {
         if (value == 0) {

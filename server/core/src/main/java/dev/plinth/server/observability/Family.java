@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One metric in the sense of Prometheus: a name, a type, a help text, and a {@link Series} for each
- * combination of label values. The series are sorted by their label values. Any thread.
+ * combination of label values. The series are sorted by their label values. Thread-safe.
  */
 final class Family {
     /** The type of metric, as named in the text formats. */
@@ -63,6 +63,7 @@ final class Family {
         return 0;
     }
 
+    /** Returns the series for these label values, and creates it if necessary. */
     Series series(String... labelValues) {
         return series.computeIfAbsent(key(labelValues), _ -> maker.get());
     }
@@ -107,6 +108,7 @@ final class Family {
         return labelOrder;
     }
 
+    /** Returns all series, by their label values. */
     Map<List<String>, Series> series() {
         Supplier<Map<List<String>, Series>> keeper = owner;
         if (keeper == null) {

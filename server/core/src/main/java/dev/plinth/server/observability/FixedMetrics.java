@@ -55,7 +55,7 @@ public final class FixedMetrics {
                                 "etcd_debugging_store_" + name + suffix,
                                 "Always 0: there is no V2 store.",
                                 "action");
-                // A labelled counter is only exported once it has a label.
+                // A labelled counter is only exported once it has a series, so create one.
                 var _ = actions.with(name.equals("reads") ? "getRecursive" : "set");
             }
         }

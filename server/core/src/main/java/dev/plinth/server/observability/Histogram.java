@@ -5,10 +5,10 @@ import java.util.concurrent.atomic.LongAdder;
 
 /**
  * A metric that counts how many observed values fall into each of its {@link Buckets}, and adds
- * them up. Any thread; adding allocates nothing.
+ * them up. Thread-safe; adding allocates nothing.
  */
 public final class Histogram implements Series {
-    private static final double NANOS = 1e9;
+    private static final double NANOS_PER_SECOND = 1e9;
 
     private final Buckets buckets;
     private final LongAdder[] counts;
@@ -30,7 +30,7 @@ public final class Histogram implements Series {
 
     /** Adds a duration. The metric's unit must be seconds. */
     public void observeNanos(long nanos) {
-        observe(nanos / NANOS);
+        observe(nanos / NANOS_PER_SECOND);
     }
 
     Buckets buckets() {

@@ -8,10 +8,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Begins each line with its priority, which systemd's journal takes from a service's output. So
- * {@code journalctl -p warning} finds warnings, as with etcd. Each write must be one whole line.
+ * Prefixes each log line with its syslog priority, such as {@code <4>} for a warning. systemd's
+ * journal reads this prefix from a service's output. So {@code journalctl -p warning} finds
+ * warnings, as with etcd. Each write must be one whole line.
  */
 public final class JournalStream extends OutputStream {
+    /** Finds the level at the start of a JSON line, or after the time of a console line. */
     private static final Pattern LEVEL = Pattern.compile("(?:\\{\"level\":\"|\\S+\t)([a-z]+)");
 
     private final OutputStream target;

@@ -16,6 +16,8 @@ final class JsonText {
     private JsonText() {}
 
     /**
+     * Appends a value as JSON.
+     *
      * @param isSpaced whether blanks follow the commas of a list. Maps never have blanks, as in the
      *     log of etcd
      */
@@ -27,8 +29,8 @@ final class JsonText {
             case Number n -> out.append(n);
             case Duration d -> JsonStrings.append(out, GoDuration.format(d.toNanos()));
             case Throwable t -> JsonStrings.append(out, describe(t));
-            // A path is iterable, and its first element is a path again: this would never end as a
-            // list.
+            // A path is an Iterable whose elements are paths again, so treating it as a list would
+            // recurse for ever.
             case Path path -> JsonStrings.append(out, path.toString());
             case Object[] items -> appendItems(out, Arrays.asList(items), isSpaced);
             case Iterable<?> items -> appendItems(out, items, isSpaced);
@@ -60,7 +62,7 @@ final class JsonText {
             out.append(separator);
             JsonStrings.append(out, String.valueOf(entry.getKey()));
             out.append(':');
-            appendValue(out, entry.getValue(), false);
+            appendValue(out, entry.getValue(), /* isSpaced= */ false);
             separator = ",";
         }
         out.append('}');

@@ -1,8 +1,8 @@
 package dev.plinth.server.observability;
 
 /**
- * A metric with labels: one series for each combination of label values. Any thread. Frequent users
- * should keep the result of {@link #with}.
+ * A metric with labels: one series for each combination of label values. Thread-safe. Code that
+ * runs often should keep the result of {@link #with}.
  *
  * @param <S> counters, gauges or histograms
  */

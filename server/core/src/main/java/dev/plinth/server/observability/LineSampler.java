@@ -8,7 +8,7 @@ import java.util.Arrays;
  * messages may share one. While one of them floods the log, single lines of the other may then be
  * missing too.
  *
- * <p>Not thread-safe: the sink calls it with its lock held.
+ * <p>Not thread-safe: {@link LogSink} calls it with its lock held.
  */
 final class LineSampler {
     private static final int FIRST = 100;
@@ -22,6 +22,7 @@ final class LineSampler {
         Arrays.fill(seconds, Long.MIN_VALUE);
     }
 
+    /** Counts a line for the given second, and returns whether it may be written. */
     boolean admits(LogLevel level, String message, long second) {
         int slot = (message.hashCode() * 31 + level.hashCode()) & (COUNTERS - 1);
         if (seconds[slot] != second) {

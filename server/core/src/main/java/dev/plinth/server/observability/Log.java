@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The lower modules log through {@link System.Logger}, which ends up here too. Their parameters
  * are also keys and values, unless the message contains the placeholder {@code {0}}. A message of
- * the form {@code purged: path={0}} reads well in any logger, and has fields here.
+ * the form {@code purged: path={0}} reads well in any logger, and this class turns it into the
+ * message {@code purged} with the field {@code path}.
  *
  * <p>Thread-safe.
  */
@@ -43,11 +44,14 @@ public final class Log implements System.Logger {
     private final @Nullable Object[] firstFields;
 
     /**
-     * @param name appears in each line, unless it is empty or a Java name. The exception is the
-     *     package {@code dev.plinth.raft}, which appears as {@code raft}, as in etcd
+     * Creates a logger that writes to a sink.
+     *
+     * @param name appears in each line, unless it is empty or contains a dot, as a class name does.
+     *     The exception is the package {@code dev.plinth.raft}, which appears as {@code raft}, as
+     *     in etcd
      */
     public Log(LogSink sink, String name) {
-        this(sink, null, name, NO_FIELDS);
+        this(sink, /* scope= */ null, name, NO_FIELDS);
     }
 
     private Log(LogSink sink, @Nullable Scope scope, String name, @Nullable Object[] firstFields) {
@@ -78,7 +82,10 @@ public final class Log implements System.Logger {
         return new Log(sink, scope, otherName, NO_FIELDS);
     }
 
-    /** A logger whose lines from {@link #debug} to {@link #fatal} begin with these fields. */
+    /**
+     * Returns a logger that puts these fields first in its lines. Lines that are logged through the
+     * methods of {@link System.Logger} do not get them.
+     */
     public Log with(@Nullable Object... keysAndValues) {
         return new Log(sink, scope, name, fields(keysAndValues));
     }
@@ -119,7 +126,10 @@ public final class Log implements System.Logger {
                         own.isSurplus());
     }
 
-    /** The level at which a line is really logged. */
+    /**
+     * The level at which a line is really logged: debug if the scope says that this level is
+     * routine at the moment.
+     */
     private LogLevel shown(LogLevel level) {
         return scope != null && scope.isRoutine().test(level) ? LogLevel.DEBUG : level;
     }
@@ -149,20 +159,20 @@ public final class Log implements System.Logger {
     }
 
     public void debug(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.DEBUG, message, fields(keysAndValues), null);
+        write(LogLevel.DEBUG, message, fields(keysAndValues), /* thrown= */ null);
     }
 
     public void info(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.INFO, message, fields(keysAndValues), null);
+        write(LogLevel.INFO, message, fields(keysAndValues), /* thrown= */ null);
     }
 
     /** Logs something that an operator should look at. */
     public void warn(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.WARN, message, fields(keysAndValues), null);
+        write(LogLevel.WARN, message, fields(keysAndValues), /* thrown= */ null);
     }
 
     public void error(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.ERROR, message, fields(keysAndValues), null);
+        write(LogLevel.ERROR, message, fields(keysAndValues), /* thrown= */ null);
     }
 
     public void error(String message, Throwable cause, @Nullable Object... keysAndValues) {
@@ -171,15 +181,21 @@ public final class Log implements System.Logger {
 
     /** Logs the last line before the process ends. The caller must end the process. */
     public void fatal(String message, @Nullable Object... keysAndValues) {
-        write(LogLevel.FATAL, message, fields(keysAndValues), null);
+        write(LogLevel.FATAL, message, fields(keysAndValues), /* thrown= */ null);
     }
 
-    /** Call this before the process ends: see {@link LogSink#drain}. */
+    /**
+     * Waits for up to two seconds until the queued lines are written. Call this before the process
+     * ends.
+     */
     public void drain() {
         sink.drain();
     }
 
-    /** How many lines of all loggers with this sink were dropped on the way to a target. */
+    /**
+     * How many lines of all loggers with this sink were dropped on the way to an output, such as a
+     * file.
+     */
     public long droppedLines() {
         return sink.droppedLines();
     }
@@ -219,19 +235,22 @@ public final class Log implements System.Logger {
         }
         String text = localized(bundle, format);
         if (params == null || params.length == 0) {
-            write(LogLevel.of(level), text, NO_FIELDS, null);
+            write(LogLevel.of(level), text, NO_FIELDS, /* thrown= */ null);
         } else if (text.contains("{0")) {
             if (writeWithFields(LogLevel.of(level), text, params)) {
                 return;
             }
             String message = MessageFormat.format(text, params);
-            write(LogLevel.of(level), message, NO_FIELDS, null);
+            write(LogLevel.of(level), message, NO_FIELDS, /* thrown= */ null);
         } else {
-            write(LogLevel.of(level), text, params, null);
+            write(LogLevel.of(level), text, params, /* thrown= */ null);
         }
     }
 
-    /** Writes {@code message: key={0}, key={1}} as a message with fields; false for other texts. */
+    /**
+     * Writes {@code message: key={0}, key={1}} as a message with fields. Returns false, and writes
+     * nothing, if the format has another form.
+     */
     private boolean writeWithFields(LogLevel level, String format, @Nullable Object[] params) {
         Matcher whole = WITH_FIELDS.matcher(format);
         if (!whole.matches()) {
@@ -241,13 +260,15 @@ public final class Log implements System.Logger {
         for (String field : whole.group(2).split(", ", -1)) {
             String[] parts = field.split("=", 2);
             Matcher place = PLACEHOLDER.matcher(parts[1]);
+            // A value that is not just one placeholder gets an index beyond the parameters, and so
+            // is formatted as text.
             int index = place.matches() ? Integer.parseInt(place.group(1)) : params.length;
             fields.add(parts[0]);
             fields.add(
                     index < params.length ? params[index] : MessageFormat.format(parts[1], params));
         }
         String message = MessageFormat.format(whole.group(1), params);
-        write(level, message, fields.toArray(), null);
+        write(level, message, fields.toArray(), /* thrown= */ null);
         return true;
     }
 

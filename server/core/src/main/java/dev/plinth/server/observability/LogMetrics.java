@@ -43,6 +43,7 @@ public final class LogMetrics implements WalObserver {
                                 + "makes commits slower.");
     }
 
+    /** Registers the histogram of the log's syncs, or returns it if it exists already. */
     public static Histogram syncSeconds(Metrics metrics) {
         return metrics.histogram(
                 "etcd_disk_wal_fsync_duration_seconds",
@@ -64,6 +65,7 @@ public final class LogMetrics implements WalObserver {
         syncSeconds.observeNanos(nanos);
     }
 
+    /** Called when the log begins a new segment file. */
     @Override
     public void cut(Path segment) {
         segments.increment();

@@ -37,8 +37,11 @@ final class LogQueue extends OutputStream {
     private boolean hasWriter;
 
     /**
+     * Creates an empty queue.
+     *
      * @param notice makes the line that stands for a number of dropped ones
-     * @param threads makes the writer, at the first line. It ends when it is interrupted
+     * @param threads makes the writing thread when the first line arrives. That thread ends when it
+     *     is interrupted
      */
     LogQueue(
             OutputStream target,
@@ -93,7 +96,7 @@ final class LogQueue extends OutputStream {
     /**
      * Waits until the target has taken or refused all lines.
      *
-     * @return what is left of the time; at most 0 if it is over
+     * @return what remains of {@code nanos}; 0 or less if the wait has timed out
      */
     long awaitWritten(long nanos) throws InterruptedException {
         lock.lock();
@@ -139,22 +142,22 @@ final class LogQueue extends OutputStream {
      * many dropped lines no notice has reported yet.
      */
     private long deliver(byte[] line, long missing) {
-        long untold = missing > 0 && !takes(notice.apply(missing)) ? missing : 0;
-        if (takes(line)) {
-            return untold;
+        long stillMissing = missing > 0 && !tryWrite(notice.apply(missing)) ? missing : 0;
+        if (tryWrite(line)) {
+            return stillMissing;
         }
         dropped.increment();
-        return untold + 1;
+        return stillMissing + 1;
     }
 
     /** Writes a line to the target. Returns false if that fails. */
-    private boolean takes(byte[] line) {
+    private boolean tryWrite(byte[] line) {
         try {
             target.write(line);
             target.flush();
             return true;
         } catch (IOException | RuntimeException _) {
-            // There is no other log to tell.
+            // There is no other log in which to report the failure.
             return false;
         }
     }

@@ -18,9 +18,10 @@ public final class LogRateLimiter {
         this.clock = clock;
     }
 
-    /** Whether one more line may be written. */
+    /** Returns whether one more line may be written, and counts it if so. */
     public synchronized boolean take() {
         long now = clock.instant().getEpochSecond();
+        // Each second that has passed allows one more line, up to the size of a burst.
         long allowed = Math.min(BURST, left + Math.max(0, now - second));
         second = now;
         left = Math.max(0, allowed - 1);

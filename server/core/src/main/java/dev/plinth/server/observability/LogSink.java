@@ -109,8 +109,8 @@ public final class LogSink {
     }
 
     /**
-     * Gives each of the present targets a queue and a thread, so that nobody who logs waits for it.
-     * The process must call {@link #drain} before it ends.
+     * Gives each of the current targets a queue and a thread, so that nobody who logs waits for a
+     * target. The process must call {@link #drain} before it ends.
      *
      * @param threads must make daemon threads
      */
@@ -162,15 +162,16 @@ public final class LogSink {
         return dropped.value();
     }
 
+    /** Formats the line that a queue writes in place of the lines that it has dropped. */
     private byte[] notice(long lines) {
         return format(
                 isEnabled(LogLevel.WARN) ? LogLevel.WARN : LogLevel.ERROR,
                 clock.instant(),
-                null,
+                /* logger= */ null,
                 caller(),
                 "the log has dropped lines, because its output was blocked, slow or full",
                 new Object[] {"lines", lines},
-                null);
+                /* thrown= */ null);
     }
 
     boolean isEnabled(LogLevel level) {
@@ -247,7 +248,7 @@ public final class LogSink {
         }
         line.append(",\"caller\":\"").append(caller).append("\",\"msg\":");
         JsonStrings.append(line, message);
-        appendFields(line, ",", false, keysAndValues, thrown);
+        appendFields(line, /* firstSeparator= */ ",", /* isSpaced= */ false, keysAndValues, thrown);
         if (thrown != null && level.compareTo(LogLevel.ERROR) >= 0) {
             line.append(",\"stacktrace\":");
             JsonStrings.append(line, stackTrace(thrown));
@@ -271,7 +272,8 @@ public final class LogSink {
         line.append(caller).append('\t').append(message);
         if (keysAndValues.length > 0 || thrown != null) {
             line.append("\t{");
-            appendFields(line, "", true, keysAndValues, thrown);
+            appendFields(
+                    line, /* firstSeparator= */ "", /* isSpaced= */ true, keysAndValues, thrown);
             line.append('}');
         }
         if (thrown != null && level.compareTo(LogLevel.ERROR) >= 0) {
@@ -280,6 +282,8 @@ public final class LogSink {
     }
 
     /**
+     * Appends the fields as JSON members, and the field {@code error} if there is an exception.
+     *
      * @param isSpaced whether blanks follow colons and commas, as in the console format of zap,
      *     etcd's logger
      */
@@ -297,7 +301,7 @@ public final class LogSink {
         for (int i = 0; i + 1 < keysAndValues.length; i += 2) {
             line.append(separator);
             separator = isSpaced ? ", " : ",";
-            JsonStrings.append(line, unused(String.valueOf(keysAndValues[i]), keys));
+            JsonStrings.append(line, uniqueKey(String.valueOf(keysAndValues[i]), keys));
             line.append(isSpaced ? ": " : ":");
             JsonText.appendValue(line, keysAndValues[i + 1], isSpaced);
         }
@@ -308,10 +312,10 @@ public final class LogSink {
     }
 
     /**
-     * Returns the key, with a number appended if the line has that key already. With a duplicate
-     * key, parsers drop one value or refuse the line.
+     * Returns the key, with a number appended if the line has that key already, and adds the result
+     * to {@code used}. With a duplicate key, parsers drop one value or refuse the line.
      */
-    private static String unused(String key, Set<String> used) {
+    private static String uniqueKey(String key, Set<String> used) {
         String result = key;
         for (int number = 2; !used.add(result); number++) {
             result = key + "-" + number;

@@ -11,7 +11,7 @@ import java.util.function.DoubleSupplier;
 import java.util.function.Supplier;
 
 /**
- * The metrics of one member. Any thread.
+ * The registry of one store's metrics. Thread-safe.
  *
  * <p>Each part of the server registers its metrics once, at creation. Values that it already has
  * are registered as functions, which are called when someone reads the metrics. Events use a {@link
@@ -24,12 +24,15 @@ import java.util.function.Supplier;
 public final class Metrics {
     private final Map<String, Family> families = new ConcurrentSkipListMap<>();
 
-    /** Guarded by itself. */
+    /**
+     * The registrations from {@link #beforeReading} that have not run yet. Guarded by the list's
+     * own lock.
+     */
     private final List<Runnable> deferred = new ArrayList<>(0);
 
     /**
-     * Runs a registration just before the metrics are next read. Nobody ever reads those of most
-     * keyspaces.
+     * Runs a registration just before the metrics are next read. That saves work, because the
+     * metrics of most keyspaces are never read.
      */
     public void beforeReading(Runnable registration) {
         synchronized (deferred) {
@@ -37,12 +40,12 @@ public final class Metrics {
         }
     }
 
-    /** A number that only increases. */
+    /** Registers a counter, which is a number that only increases. */
     public Counter counter(String name, String help) {
         return counters(name, help).with();
     }
 
-    /** A number that only increases, returned by a function. */
+    /** Registers a counter whose value a function returns. */
     public void counter(String name, String help, DoubleSupplier value) {
         family(name, Family.Type.COUNTER, help, List.of(), Counter::new).put(new Sampled(value));
     }
@@ -58,31 +61,31 @@ public final class Metrics {
                         exists.getAsBoolean() ? Map.of(List.of(), new Sampled(value)) : Map.of());
     }
 
-    /** Numbers that only increase, with labels. */
+    /** Registers a counter with labels. */
     public Labeled<Counter> counters(String name, String help, String... labelNames) {
         return new Labeled<>(
                 family(name, Family.Type.COUNTER, help, List.of(labelNames), Counter::new),
                 Counter.class);
     }
 
-    /** A number that can go up and down. */
+    /** Registers a gauge, which is a number that can go up and down. */
     public Gauge gauge(String name, String help) {
         return gauges(name, help).with();
     }
 
-    /** A number that can go up and down, returned by a function. */
+    /** Registers a gauge whose value a function returns. */
     public void gauge(String name, String help, DoubleSupplier value) {
         family(name, Family.Type.GAUGE, help, List.of(), Gauge::new).put(new Sampled(value));
     }
 
-    /** Numbers that can go up and down, with labels. */
+    /** Registers a gauge with labels. */
     public Labeled<Gauge> gauges(String name, String help, String... labelNames) {
         return new Labeled<>(
                 family(name, Family.Type.GAUGE, help, List.of(labelNames), Gauge::new),
                 Gauge.class);
     }
 
-    /** Numbers that can go up and down, with one label, returned by a function. */
+    /** Registers a gauge with one label. The function returns the gauge's values by label value. */
     public void gauges(
             String name, String help, String labelName, Supplier<Map<String, Double>> values) {
         family(name, Family.Type.GAUGE, help, List.of(labelName), Gauge::new)
@@ -96,8 +99,8 @@ public final class Metrics {
     }
 
     /**
-     * Numbers that can go up and down, with several labels, returned by a function. The keys of its
-     * map are the label values.
+     * Registers a gauge with several labels. The function returns the gauge's values by their lists
+     * of label values.
      */
     public void gauges(
             String name,
@@ -114,7 +117,7 @@ public final class Metrics {
                 });
     }
 
-    /** A gauge that is always 1 and whose label contains the information. */
+    /** Registers a gauge that is always 1 and whose label contains the information. */
     public void info(String name, String help, String labelName, String labelValue) {
         gauges(name, help, labelName).with(labelValue).set(1);
     }

@@ -12,16 +12,16 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
 /**
- * Metrics about the process from the kernel and the JVM, read on request. They have the same names
- * as in Go programs if they mean the same. There are no {@code go_} metrics; those of the JVM start
- * with {@code jvm_}.
+ * Metrics about the process from the kernel and the JVM, read on request. A metric that Go programs
+ * have too has the same name here. There are no {@code go_} metrics; those of the JVM start with
+ * {@code jvm_}.
  */
 public final class ProcessMetrics {
     private static final Path SELF = Path.of("/proc/self");
     private static final double CLOCK_TICKS_PER_SECOND = 100;
-    private static final double MILLIS = 1000;
+    private static final double MILLIS_PER_SECOND = 1000;
 
-    /** What Go's library reports if there is no limit. */
+    /** The value 2^64, which Go's Prometheus library reports if there is no limit. */
     private static final double UNLIMITED = 0x1p64;
 
     /** Positions in {@code /proc/self/stat} after the closing parenthesis of the command. */
@@ -57,7 +57,7 @@ public final class ProcessMetrics {
         metrics.gauge(
                 "process_start_time_seconds",
                 "Start time of the process since unix epoch in seconds.",
-                () -> ManagementFactory.getRuntimeMXBean().getStartTime() / MILLIS);
+                () -> ManagementFactory.getRuntimeMXBean().getStartTime() / MILLIS_PER_SECOND);
         for (String name : List.of("process_open_fds", "os_fd_used")) {
             metrics.gauge(name, "Number of open file descriptors.", ProcessMetrics::openFiles);
         }
@@ -100,18 +100,20 @@ public final class ProcessMetrics {
         metrics.counter(
                 "jvm_gc_collections_total",
                 "Collections since the start.",
-                () -> collectors(GarbageCollectorMXBean::getCollectionCount));
+                () -> sumOverCollectors(GarbageCollectorMXBean::getCollectionCount));
         metrics.counter(
                 "jvm_gc_seconds_total",
                 "Time that collections took.",
-                () -> collectors(GarbageCollectorMXBean::getCollectionTime) / MILLIS);
+                () ->
+                        sumOverCollectors(GarbageCollectorMXBean::getCollectionTime)
+                                / MILLIS_PER_SECOND);
     }
 
     private static MemoryUsage heap() {
         return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage();
     }
 
-    private static double collectors(ToDoubleFunction<GarbageCollectorMXBean> of) {
+    private static double sumOverCollectors(ToDoubleFunction<GarbageCollectorMXBean> of) {
         double sum = 0;
         for (GarbageCollectorMXBean collector : ManagementFactory.getGarbageCollectorMXBeans()) {
             sum += of.applyAsDouble(collector);
@@ -119,7 +121,7 @@ public final class ProcessMetrics {
         return sum;
     }
 
-    private static String text(String name) {
+    private static String readProcFile(String name) {
         try {
             return Files.readString(SELF.resolve(name), StandardCharsets.UTF_8);
         } catch (IOException _) {
@@ -128,13 +130,13 @@ public final class ProcessMetrics {
     }
 
     private static double stat(int field) {
-        String stat = text("stat");
+        String stat = readProcFile("stat");
         String[] fields = stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ");
         return fields.length > field ? Double.parseDouble(fields[field]) : 0;
     }
 
     private static double residentBytes() {
-        for (String line : text("status").split("\n", -1)) {
+        for (String line : readProcFile("status").split("\n", -1)) {
             if (line.startsWith("VmRSS:")) {
                 return Double.parseDouble(line.replaceAll("\\D", "")) * 1024;
             }
@@ -156,7 +158,7 @@ public final class ProcessMetrics {
     }
 
     private static double limit(String name) {
-        for (String line : text("limits").split("\n", -1)) {
+        for (String line : readProcFile("limits").split("\n", -1)) {
             if (line.startsWith(name)) {
                 String[] words = line.substring(name.length()).strip().split("\\s+");
                 return words[0].equals("unlimited") ? UNLIMITED : Double.parseDouble(words[0]);
@@ -168,7 +170,7 @@ public final class ProcessMetrics {
     /** Sum of all network interfaces in this namespace except loopback, like Go's library. */
     private static double network(int column) {
         double sum = 0;
-        for (String line : text("net/dev").split("\n", -1)) {
+        for (String line : readProcFile("net/dev").split("\n", -1)) {
             int colon = line.indexOf(':');
             if (colon > 0 && !line.substring(0, colon).strip().equals("lo")) {
                 String[] numbers = line.substring(colon + 1).strip().split("\\s+");

@@ -2,11 +2,11 @@ package dev.plinth.server.observability;
 
 import dev.plinth.raft.RaftLogger;
 
-/** Writes raft's log lines to the server log, under the same name as etcd. */
+/** Writes raft's log lines to the server log, under the same logger name as in etcd. */
 public record RaftLoggerAdapter(Log log) implements RaftLogger {
     /**
      * Part of a line that raft writes when storage confirms the same entry twice. With asynchronous
-     * storage, this happens with every second write, so we drop it.
+     * storage, this happens with every second write, so it is logged only at the debug level.
      */
     private static final String CONFIRMED_TWICE = "missing from unstable log; ignoring";
 

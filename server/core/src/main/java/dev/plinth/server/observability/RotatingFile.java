@@ -33,9 +33,9 @@ import java.util.zip.GZIPOutputStream;
  *  etcd.log    etcd-2026-01-02T15-04-05.000.log    etcd-2026-01-02T15-04-05.000.log.gz
  * </pre>
  *
- * <p>One thread at a time writes to it. The executor compresses and deletes old files. The sink
- * writes each line with a single call, whose bytes all go to the same file. So a single long line
- * may exceed the size limit.
+ * <p>One thread at a time writes to it. The executor compresses and deletes old files. {@link
+ * LogSink} writes each line with a single call, whose bytes all go to the same file. So a single
+ * long line may exceed the size limit.
  */
 public final class RotatingFile extends OutputStream {
     private static final DateTimeFormatter STAMP =
@@ -110,15 +110,15 @@ public final class RotatingFile extends OutputStream {
                         PosixFilePermissions.asFileAttribute(permissions)));
     }
 
-    /** Puts the file aside now, and begins a new one. */
+    /** Renames the file now to a name with the current time, and begins a new one. */
     public void rotate() throws IOException {
         out.close();
-        Set<PosixFilePermission> readers = OWNER_ALONE;
+        Set<PosixFilePermission> permissions = OWNER_ALONE;
         Path aside = file.resolveSibling(prefix + stamp(clock.instant()) + suffix);
         try {
             // An operator may have allowed a group to read the log, so the next file gets the same
             // permissions.
-            readers = Files.getPosixFilePermissions(file);
+            permissions = Files.getPosixFilePermissions(file);
             Files.move(file, aside);
         } catch (FileAlreadyExistsException _) {
             // There were two rotations within a millisecond. The file continues to grow, and
@@ -126,7 +126,7 @@ public final class RotatingFile extends OutputStream {
         } catch (NoSuchFileException _) {
             // Someone else has moved or deleted the file.
         } finally {
-            out = open(file, readers, StandardOpenOption.APPEND);
+            out = open(file, permissions, StandardOpenOption.APPEND);
             size = Files.size(file);
         }
         background.execute(this::clearUp);
@@ -139,7 +139,7 @@ public final class RotatingFile extends OutputStream {
     /** Deletes old files above the limits and compresses the others if requested. */
     private synchronized void clearUp() {
         try {
-            List<Path> aside = putAside();
+            List<Path> aside = listRotatedFiles();
             Instant oldest = clock.instant().minus(Duration.ofDays(rotation.ageDaysMax()));
             String oldestName = prefix + stamp(oldest);
             for (int i = 0; i < aside.size(); i++) {
@@ -160,16 +160,16 @@ public final class RotatingFile extends OutputStream {
     }
 
     /** Lists the rotated files, newest first. */
-    private List<Path> putAside() throws IOException {
+    private List<Path> listRotatedFiles() throws IOException {
         List<Path> found = new ArrayList<>();
         try (Stream<Path> all = Files.list(file.getParent())) {
-            all.filter(this::isPutAside).forEach(found::add);
+            all.filter(this::isRotatedFile).forEach(found::add);
         }
         found.sort(Comparator.comparing((Path path) -> path.getFileName().toString()).reversed());
         return found;
     }
 
-    private boolean isPutAside(Path path) {
+    private boolean isRotatedFile(Path path) {
         String name = path.getFileName().toString();
         String plain =
                 name.endsWith(COMPRESSED)
@@ -186,10 +186,10 @@ public final class RotatingFile extends OutputStream {
 
     private static void compress(Path path) throws IOException {
         Path compressed = path.resolveSibling(path.getFileName() + COMPRESSED);
-        Set<PosixFilePermission> readers = Files.getPosixFilePermissions(path);
+        Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(path);
         try (OutputStream to =
                 new GZIPOutputStream(
-                        open(compressed, readers, StandardOpenOption.TRUNCATE_EXISTING))) {
+                        open(compressed, permissions, StandardOpenOption.TRUNCATE_EXISTING))) {
             Files.copy(path, to);
         } catch (IOException e) {
             Files.deleteIfExists(compressed);

@@ -12,9 +12,9 @@ import java.nio.charset.CoderResult;
 import java.util.HexFormat;
 
 /**
- * Turns keys and names into text that is safe in a terminal, a log and a page. Printable characters
- * stay. Every other byte becomes {@code \xNN}: control characters, invisible ones, those that
- * change the direction of text, and invalid UTF-8. A backslash is doubled, so nothing is lost.
+ * Turns keys and names into text that is safe in a terminal, a log and a web page. Printable
+ * characters stay. Every other byte becomes {@code \xNN}: control characters, invisible ones, those
+ * that change the direction of text, and invalid UTF-8. A backslash is doubled, so nothing is lost.
  */
 public final class SafeText {
     private static final HexFormat HEX = HexFormat.of();
@@ -34,7 +34,7 @@ public final class SafeText {
         ByteBuffer in = ByteBuffer.wrap(key);
         CharBuffer valid = CharBuffer.allocate(key.length);
         while (in.hasRemaining()) {
-            CoderResult result = decoder.decode(in, valid.clear(), true);
+            CoderResult result = decoder.decode(in, valid.clear(), /* endOfInput= */ true);
             valid.flip().codePoints().forEach(codePoint -> append(text, codePoint));
             for (int i = 0; result.isError() && i < result.length(); i++) {
                 escape(text, in.get());
@@ -43,6 +43,10 @@ public final class SafeText {
         return text.toString();
     }
 
+    /**
+     * Whether all bytes are printable ASCII other than a backslash. Bytes from 0x80 on are
+     * negative, so they fail too.
+     */
     private static boolean isPlain(byte[] key) {
         for (byte b : key) {
             if (b < ' ' || b == 0x7F || b == '\\') {
@@ -68,7 +72,10 @@ public final class SafeText {
         text.append("\\x").append(HEX.toHexDigits(b));
     }
 
-    /** The key for a text from {@link #of}. A backslash that begins no escape stands for itself. */
+    /**
+     * Converts a text from {@link #of} back to the key's bytes. A backslash that begins no escape
+     * stands for itself.
+     */
     public static byte[] bytes(String text) {
         byte[] in = text.getBytes(UTF_8);
         ByteArrayOutputStream key = new ByteArrayOutputStream(in.length);

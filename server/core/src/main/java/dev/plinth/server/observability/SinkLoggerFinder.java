@@ -12,9 +12,9 @@ import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Provides our loggers to the JDK. So everything that the engine modules log through {@link
- * System.Logger}, and that Netty and gRPC log through {@code java.util.logging}, ends up in the
- * same log.
+ * Provides our loggers to the JDK. So everything that the lower modules, such as the page store,
+ * log through {@link System.Logger}, and that Netty and gRPC log through {@code java.util.logging},
+ * ends up in the same log.
  *
  * <p>The JDK creates this object itself, once per process, so the sink must be a static constant.
  * It is the only global object of the server.
@@ -42,7 +42,10 @@ public final class SinkLoggerFinder extends System.LoggerFinder {
         return isJdk ? new WithoutDebug(log) : log;
     }
 
-    /** At the debug level, the JDK logs the headers of HTTP requests, with tokens and passwords. */
+    /**
+     * A logger for the JDK's own modules that drops debug lines. At that level, the JDK logs the
+     * headers of HTTP requests, with tokens and passwords.
+     */
     private record WithoutDebug(Log log) implements System.Logger {
         @Override
         public String getName() {
@@ -101,7 +104,11 @@ public final class SinkLoggerFinder extends System.LoggerFinder {
                 message = java.text.MessageFormat.format(message, parameters);
             }
             PROCESS_SINK.write(
-                    level(record.getLevel()), null, message, new Object[0], record.getThrown());
+                    level(record.getLevel()),
+                    /* logger= */ null,
+                    message,
+                    new Object[0],
+                    record.getThrown());
         }
 
         private static LogLevel level(Level level) {

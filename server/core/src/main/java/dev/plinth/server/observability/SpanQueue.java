@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * Queues the finished tracing spans of calls, and exports them in batches to the OpenTelemetry
  * collector. It counts the spans that find no room and those that the collector does not take, and
- * logs their number once the collector takes spans again. No call waits for it. Any thread.
+ * logs their number once the collector takes spans again. No call waits for it. Thread-safe.
  */
 final class SpanQueue implements SpanProcessor {
     static final int WAITING_MAX = 2048;
@@ -28,8 +28,8 @@ final class SpanQueue implements SpanProcessor {
 
     SpanQueue(SpanExporter collector, Log log) {
         this.log = log;
-        // The library's own queue is so large that it never fills up, because it would not tell
-        // what it drops.
+        // The library's queue would drop spans without telling how many. So make it large enough
+        // never to fill up, and let the semaphore set the limit.
         this.batches =
                 BatchSpanProcessor.builder(new Exporter(collector))
                         .setMaxQueueSize(2 * WAITING_MAX)
@@ -78,12 +78,12 @@ final class SpanQueue implements SpanProcessor {
             return;
         }
         long all = dropped.get();
-        long untold = all - reported.getAndAccumulate(all, Math::max);
-        if (untold > 0) {
+        long unreported = all - reported.getAndAccumulate(all, Math::max);
+        if (unreported > 0) {
             log.warn(
                     "tracing has dropped spans, because the collector was slow or unreachable",
                     "spans",
-                    untold);
+                    unreported);
         }
     }
 

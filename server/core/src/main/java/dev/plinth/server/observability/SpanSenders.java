@@ -36,8 +36,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends OpenTelemetry's batches with the gRPC library that the server uses anyway. The exporter
- * finds this class through the service loader. The connection is not encrypted, like in etcd.
+ * Sends OpenTelemetry's batches of spans to the collector with the gRPC library that the server
+ * uses anyway. The exporter finds this class through the service loader. The connection is not
+ * encrypted, like in etcd.
  */
 public final class SpanSenders implements GrpcSenderProvider {
     @Override
@@ -50,21 +51,23 @@ public final class SpanSenders implements GrpcSenderProvider {
 
         private final EventLoopGroup loop =
                 new MultiThreadIoEventLoopGroup(
-                        1, new DefaultThreadFactory("traces", true), NioIoHandler.newFactory());
+                        /* nThreads= */ 1,
+                        new DefaultThreadFactory("traces", /* daemon= */ true),
+                        NioIoHandler.newFactory());
         private final ManagedChannel channel;
         private final MethodDescriptor<MessageWriter, byte[]> method;
         private final Duration timeout;
 
         Sender(GrpcSenderConfig config) {
-            GrpcChannels ways =
+            GrpcChannels channels =
                     new GrpcChannels(
                             List.of(Endpoint.of(config.getEndpoint().toString())),
                             RouteResolver.of(System.getenv()),
                             Sockets.ofSelector(CONNECT_MILLIS),
-                            null);
+                            /* tls= */ null);
             RetryPolicy retries = config.getRetryPolicy();
             channel =
-                    ways.open(
+                    channels.open(
                             loop,
                             builder -> {
                                 builder.directExecutor();
@@ -97,7 +100,7 @@ public final class SpanSenders implements GrpcSenderProvider {
             try {
                 call.sendMessage(batch);
                 call.halfClose();
-                // As gRPC's own stubs do for a single response.
+                // Ask for two responses, as gRPC's own stubs do, so that a surplus one is noticed.
                 call.request(2);
             } catch (RuntimeException e) {
                 call.cancel("a batch cannot be sent", e);
@@ -114,8 +117,8 @@ public final class SpanSenders implements GrpcSenderProvider {
     }
 
     /**
-     * Describes the retries. The empty name stands for all methods, and gRPC requires
-     * floating-point numbers.
+     * Converts the retry policy to a gRPC service config. The empty name stands for all methods,
+     * and gRPC requires floating-point numbers.
      */
     private static Map<String, ?> serviceConfig(RetryPolicy retries) {
         return Map.of(
@@ -186,7 +189,7 @@ public final class SpanSenders implements GrpcSenderProvider {
         }
     }
 
-    /** Writes a batch immediately, because the exporter reuses its memory. */
+    /** Serializes a batch immediately, because the exporter reuses its memory. */
     private enum Batches implements Marshaller<MessageWriter> {
         INSTANCE;
 

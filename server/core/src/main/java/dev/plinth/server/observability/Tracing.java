@@ -14,8 +14,9 @@ import io.opentelemetry.sdk.trace.samplers.Sampler;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Exports spans in batches: every five seconds, or earlier if 512 wait. A collector that is slow or
- * unreachable only costs spans, see {@link SpanQueue}.
+ * Exports OpenTelemetry spans of calls to a collector in batches: every five seconds, or earlier if
+ * 512 spans wait. If the collector is slow or unreachable, {@link SpanQueue} drops spans, and no
+ * call waits.
  */
 public final class Tracing implements AutoCloseable {
     private static final double MILLION = 1e6;
@@ -57,12 +58,12 @@ public final class Tracing implements AutoCloseable {
                 queue);
     }
 
-    /** The sampled spans that have not reached the collector, and never will. */
+    /** How many sampled spans have not reached the collector, and never will. */
     public long droppedSpans() {
         return queue.dropped();
     }
 
-    /** Creates a span for each call of a method. */
+    /** Returns a meter that creates a span for each call of a method. */
     public Meter of(MethodDescriptor<?, ?> method) {
         return new CallSpans(provider.get("dev.plinth.server"), method.getFullMethodName());
     }

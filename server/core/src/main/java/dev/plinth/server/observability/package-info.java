@@ -3,7 +3,7 @@
  *
  * <p>{@link dev.plinth.server.observability.Log} writes the process log in etcd's format: one JSON
  * object per line or tab-separated text, with the fields in etcd's order and repeated lines
- * limited. Engine modules log through {@link System.Logger}, and {@link
+ * limited. The lower modules, such as the page store, log through {@link System.Logger}, and {@link
  * dev.plinth.server.observability.SinkLoggerFinder} connects them to this log. The server writes
  * the lines on background threads, so it must call {@code Log.drain} before the process ends.
  *

@@ -1,7 +1,8 @@
 package dev.plinth.server.routes;
 
 /**
- * Who may use an endpoint when authentication is on. Without it, anyone who can reach the port may.
+ * Who may use an endpoint when authentication is on. Without authentication, anyone who can reach
+ * the port may use it.
  */
 public enum Access {
     /** Anyone who can reach the port. */
@@ -26,6 +27,7 @@ public enum Access {
         this.text = text;
     }
 
+    /** The words for this value in the manual. */
     public String text() {
         return text;
     }

@@ -15,8 +15,9 @@ public record Route(Access access, @Nullable String flag, List<String> paths) {
         paths = List.copyOf(paths);
     }
 
+    /** A route that is always enabled. */
     public static Route to(Access access, String... paths) {
-        return new Route(access, null, List.of(paths));
+        return new Route(access, /* flag= */ null, List.of(paths));
     }
 
     /** A route that is only enabled by a flag. */
@@ -24,12 +25,12 @@ public record Route(Access access, @Nullable String flag, List<String> paths) {
         return new Route(access, flag, List.of(paths));
     }
 
-    public boolean matches(String asked) {
+    public boolean matches(String requestPath) {
         for (String path : paths) {
             int last = path.length() - 1;
             if (path.charAt(last) == '*'
-                    ? asked.regionMatches(0, path, 0, last)
-                    : asked.equals(path)) {
+                    ? requestPath.regionMatches(0, path, 0, last)
+                    : requestPath.equals(path)) {
                 return true;
             }
         }

@@ -1,4 +1,7 @@
-/** The form of a routing table, for both ports: paths, and who may use them. */
+/**
+ * The types for the routing tables of the client port and the peer port: paths, and who may use
+ * them.
+ */
 @NullMarked
 package dev.plinth.server.routes;
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * allocator.
  *
  * <p>A buffer that is still in use when the loan ends stays with its user. It may be mostly empty,
- * so that connection then has to do without loans for a while.
+ * which wastes memory, so that connection then has to do without loans for a while.
  */
 public final class BufferLoan {
     /** The size of each buffer, which is the most that a TLS record holds. */
@@ -37,6 +37,8 @@ public final class BufferLoan {
             };
 
     private @Nullable ByteBuf lent;
+
+    /** How many of the next loans are still refused. */
     private int refusals;
 
     BufferLoan() {}
@@ -58,6 +60,7 @@ public final class BufferLoan {
         ByteBuf spare = SPARE.get().pollLast();
         ByteBuf buffer = spare == null ? allocator.directBuffer(BYTES) : spare.clear();
         lent = buffer;
+        // One reference is the user's. The other keeps the buffer for end().
         return buffer.retain();
     }
 
@@ -70,6 +73,7 @@ public final class BufferLoan {
         lent = null;
         ArrayDeque<ByteBuf> spare = SPARE.get();
         if (buffer.refCnt() > 1) {
+            // The user has not released the buffer yet, and keeps it.
             refusals = REFUSALS;
             buffer.release();
         } else if (buffer.capacity() == BYTES && spare.size() < SPARE_MAX) {

@@ -8,7 +8,7 @@ import java.io.IOException;
  * allocates, and ignores chunk extensions and trailers.
  */
 public final class ChunkReader {
-    /** The result of {@link #next} from the last chunk on. */
+    /** What {@link #next} returns once the last chunk has been reached, which ends the body. */
     public static final int END = -1;
 
     private static final int LINE_BYTES_MAX = 4096;
@@ -25,13 +25,17 @@ public final class ChunkReader {
     private Expecting expecting = Expecting.FIRST_DIGIT;
     private long dataLeft;
 
-    /** The bytes since the previous data. */
+    /**
+     * How many bytes of line ends and of the size line have been read since the previous chunk's
+     * data.
+     */
     private int lineBytes;
 
     /**
      * Skips to the next data. The caller must then read exactly as many bytes as this returns.
      *
-     * @return 0 if the buffer has no more data, or {@link #END}
+     * @return the number of data bytes at the reader index; 0 if the buffer has no more data, or
+     *     {@link #END}
      * @throws IOException if the body is not made of chunks
      */
     public int next(ByteBuf in) throws IOException {
@@ -51,6 +55,10 @@ public final class ChunkReader {
         return expecting == Expecting.NOTHING ? END : 0;
     }
 
+    /**
+     * Parses one byte between the data of two chunks, and returns the next state. The digits of the
+     * size go into {@link #dataLeft}.
+     */
     private Expecting after(int next) throws IOException {
         if (expecting == Expecting.LINE_END) {
             if (next != '\r' && next != '\n') {
@@ -71,6 +79,7 @@ public final class ChunkReader {
         if (next != '\n') {
             return Expecting.REST_OF_LINE;
         }
+        // A chunk of size 0 ends the body.
         return dataLeft == 0 ? Expecting.NOTHING : Expecting.DATA;
     }
 }

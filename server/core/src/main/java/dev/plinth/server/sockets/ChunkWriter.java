@@ -13,7 +13,10 @@ public final class ChunkWriter {
     private static final int LINE_END = '\r' << Byte.SIZE | '\n';
     private static final int LINE_END_BYTES = 2;
 
-    /** Room for the longest line with a size. */
+    /**
+     * Room for the longest line that gives a chunk's size: eight hexadecimal digits and the line
+     * end.
+     */
     private static final int HEAD_BYTES = 2 * Integer.BYTES + LINE_END_BYTES;
 
     private final ChannelHandlerContext codec;
@@ -27,7 +30,8 @@ public final class ChunkWriter {
         this.codec = codec;
         SslHandler tls = codec.pipeline().get(SslHandler.class);
         if (tls != null) {
-            // It would copy a chunk to fill up the record of the previous one.
+            // Otherwise, the TLS handler would copy a chunk to fill up the TLS record of the
+            // previous one.
             tls.setWrapDataSize(0);
         }
     }
@@ -40,7 +44,7 @@ public final class ChunkWriter {
         return chunk.setIndex(HEAD_BYTES, HEAD_BYTES);
     }
 
-    /** Whether a buffer from {@link #begin} takes so much more without growing. */
+    /** Whether {@code bytes} more fit into a buffer from {@link #begin} without making it grow. */
     public static boolean hasRoom(ByteBuf chunk, int bytes) {
         return chunk.writableBytes() - LINE_END_BYTES >= bytes;
     }
@@ -49,6 +53,7 @@ public final class ChunkWriter {
      * Writes a buffer from {@link #begin}, which must not be empty: that would end the response.
      */
     public void write(ByteBuf chunk, ChannelPromise promise) {
+        // Write the size line backwards into the room that begin() has left before the data.
         int start = HEAD_BYTES - LINE_END_BYTES;
         chunk.setShort(start, LINE_END);
         for (int rest = chunk.readableBytes(); rest != 0; rest >>>= 4) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Adjacent TCP ports on loopback, reserved for servers that have yet to start or will restart. No
  * other user of this class gets them, in any process, until this object is closed. Keep a reference
- * to it: the garbage collector ends the reservation too.
+ * to it: if it is garbage-collected, the reservation ends too.
  *
  * <p>A port is reserved by binding the UDP port of the same number. That leaves the TCP port free
  * for the server, and the kernel cleans up after a process that was killed. The ports lie below the
@@ -57,8 +57,9 @@ public final class FreePorts implements AutoCloseable {
             for (int port = first; port < first + count; port++) {
                 var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
                 ports.claims.add(new DatagramSocket(address));
-                // The probe never listens. A child process that starts right now holds a copy of
-                // it for a moment, and a listening copy would lock the server out.
+                // Test that the TCP port is free too, with a socket that binds but never listens. A
+                // child process that starts right now holds a copy of that socket for a moment, and
+                // a listening copy would lock the server out.
                 try (Socket probe = new Socket()) {
                     probe.setReuseAddress(true);
                     probe.bind(address);

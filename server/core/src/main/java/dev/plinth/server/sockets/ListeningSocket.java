@@ -59,7 +59,7 @@ public final class ListeningSocket implements AutoCloseable {
     /**
      * Wraps a socket that is listening already, without accepting yet.
      *
-     * @param bootstrap its channel factory returns that socket
+     * @param bootstrap must have a channel factory that returns that socket
      */
     public static ListeningSocket adopt(ServerBootstrap bootstrap) throws IOException {
         return open(bootstrap, ServerBootstrap::register);
@@ -118,7 +118,8 @@ public final class ListeningSocket implements AutoCloseable {
 
     /**
      * Accepts no more, and leaves the {@link #descriptor} to the caller. From now on, closing this
-     * or its channel does nothing. Netty would also remove the file of a Unix socket.
+     * object or its channel does nothing, because Netty would otherwise close the descriptor, and
+     * also remove the file of a Unix socket.
      */
     public void detach() {
         channel.pipeline()
@@ -139,7 +140,10 @@ public final class ListeningSocket implements AutoCloseable {
         return channel;
     }
 
-    /** Resets the connections that wait, and leaves the accepted ones open. */
+    /**
+     * Closes the socket. That resets the connections in the kernel's queue, and leaves the accepted
+     * ones open.
+     */
     @Override
     public void close() {
         if (!channel.closeFuture().isDone()) {

@@ -6,9 +6,10 @@ import io.netty.channel.RecvByteBufAllocator;
 import io.netty.util.UncheckedBooleanSupplier;
 
 /**
- * Makes Netty read from a socket into a 16 KiB buffer of a {@link BufferLoan}, unless Netty expects
- * a larger read. Netty normally sizes a buffer by the previous reads. That would split a value that
- * comes after a few short messages, which costs a second system call and a copy.
+ * Makes Netty read from a socket into a reused 16 KiB buffer, which a {@link BufferLoan} lends,
+ * unless Netty expects a larger read. Netty normally sizes a buffer by the previous reads. That
+ * would split a value that comes after a few short messages, which costs a second system call and a
+ * copy.
  *
  * @param sizes decides how often to read, and the sizes of all other buffers
  */

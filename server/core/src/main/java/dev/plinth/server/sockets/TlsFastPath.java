@@ -19,8 +19,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Takes the short messages of an established connection straight to BoringSSL's engine and back.
- * That spares them the queue, the promises and the buffers of {@link SslHandler}, which still has
- * the handshake, the closing, long or split records, and all connections of the JDK's engine.
+ * That spares them the queue, the promises and the buffers of {@link SslHandler}, which still
+ * handles the handshake, the closing, long or split records, and all connections of the JDK's
+ * engine.
  *
  * <pre>
  *  socket ── Reader ── SslHandler ── Writer ── protocol
@@ -31,6 +32,8 @@ import org.jspecify.annotations.Nullable;
  * "the handler" is always the {@code SslHandler}.
  */
 public final class TlsFastPath {
+    // A TLS record's header: its size, the position of the length in it, and the type of a data
+    // record.
     private static final int HEADER_BYTES = 5;
     private static final int LENGTH_AT = 3;
     private static final byte APPLICATION_DATA = 23;
@@ -58,6 +61,10 @@ public final class TlsFastPath {
         pipeline.addLast(records.new Reader(), tls, records.new Writer());
     }
 
+    /**
+     * Returns {@link #established}, after setting it if the handshake has just ended. Turns the
+     * fast path off if the engine is not BoringSSL's.
+     */
     private @Nullable ChannelHandlerContext established(ChannelHandlerContext ctx) {
         if (established == null && !isOff) {
             ChannelHandlerContext tls = ctx.pipeline().context(SslHandler.class);
@@ -100,11 +107,16 @@ public final class TlsFastPath {
     private final class Reader extends ChannelInboundHandlerAdapter {
         private final BufferLoan loan = new BufferLoan();
 
-        // How far the handler has got into a record. Both are 0 between records.
+        // How far the handler has got into a record: how many bytes it has of an incomplete header,
+        // and how many bytes of the body it still lacks. During a header, missingBytes collects the
+        // length. Both are 0 between records.
         private int headerBytes;
         private int missingBytes;
 
-        /** How many reads are within the handler. A local channel may nest them. */
+        /**
+         * How many calls that pass data to the handler are in progress. On Netty's in-process
+         * channels, they can be nested.
+         */
         private int passing;
 
         // Since the last channelReadComplete: whether data was passed to the handler, and whether
@@ -208,6 +220,7 @@ public final class TlsFastPath {
                     || result.getHandshakeStatus() != HandshakeStatus.NOT_HANDSHAKING
                     || result.bytesConsumed() == 0) {
                 // After a bad record, the engine first sends an alert, and throws in the next call.
+                // Each flush makes the handler call the engine, so there are two.
                 turnOff();
                 tls.channel().flush();
                 tls.channel().flush();
@@ -232,8 +245,8 @@ public final class TlsFastPath {
     private final class Writer extends ChannelOutboundHandlerAdapter {
         private final BufferLoan loan = new BufferLoan();
 
-        // How many writes were passed to the handler, and how many of them were flushed. It holds
-        // nothing while the two are equal.
+        // How many writes were passed to the handler, and how many of them were flushed. The
+        // handler holds no outgoing bytes while the two are equal.
         private long passed;
         private long flushed;
 
@@ -252,8 +265,9 @@ public final class TlsFastPath {
                         var _ = tls.write(out, promise);
                         return;
                     }
-                    // The engine had something of its own to send first, or it is closed. Whoever
-                    // writes while the socket takes that must come after the rest of this message.
+                    // The engine had something of its own to send first, or it is closed. The rest
+                    // of this message is queued in the handler before that output is written, so
+                    // that any write which the output triggers comes after it.
                     passed++;
                     var _ = ctx.write(plain, promise);
                     var _ = tls.write(out);

@@ -5,9 +5,9 @@ import java.util.function.LongSupplier;
 
 /**
  * Lowers the priority of one of the JVM's JIT compiler threads once it has done its urgent work.
- * From then on it compiles rare paths for hours, and should only get time that no request wants. A
- * priority cannot be raised again without privileges, so it must not fall while the hot paths still
- * wait.
+ * From then on the compiler works on rare paths for hours, and should only get time that no request
+ * wants. A priority cannot be raised again without privileges, so it must not be lowered while hot
+ * methods still wait to be compiled.
  */
 public final class CompilerIdleDetector {
     /**
@@ -23,8 +23,10 @@ public final class CompilerIdleDetector {
     private int idleLooks;
 
     /**
-     * @param operations counts what clients have done
-     * @param operationsMin after so many, the compiler has been given all hot methods
+     * @param operations returns the number of operations that the member has served
+     * @param operationsMin after this many operations, the compiler has been given all hot methods
+     * @param isBusy whether the compiler has work
+     * @param lower lowers the compiler's priority
      */
     CompilerIdleDetector(
             LongSupplier operations, long operationsMin, BooleanSupplier isBusy, Runnable lower) {

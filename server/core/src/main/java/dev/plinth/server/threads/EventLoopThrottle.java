@@ -13,19 +13,20 @@ import java.util.function.LongSupplier;
  * round of a Netty event loop. The loop then looks at its other sockets again. Further steps wait
  * in the order of their arrival.
  *
- * <p>This is for work that the scheduler cannot see, such as handshakes and invalid requests.
- * Hundreds of those would make each round of the loop long, and any other call needs several
- * rounds. Each loop has its own queue, and is the only thread to use it.
+ * <p>This is for work that the member's scheduler of calls cannot see, such as handshakes and
+ * invalid requests. Hundreds of those would make each round of the loop long, and any other call
+ * needs several rounds. Each loop has its own queue, and is the only thread to use it.
  */
 public final class EventLoopThrottle {
     private final int perRound;
     private final long nanosPerExtra;
     private final LongSupplier clock;
-    private final Map<ScheduledExecutorService, Line> lines = new ConcurrentHashMap<>();
+    private final Map<ScheduledExecutorService, LoopQueue> queues = new ConcurrentHashMap<>();
 
     /**
      * @param nanosPerExtra one more step is allowed for each such period that the loop spends on
-     *     other work, so that a busy member does not keep the group out; longer than a step
+     *     other work, so that a busy member does not starve the group. It must be longer than a
+     *     step takes
      * @param clock monotonic nanoseconds
      */
     public EventLoopThrottle(int perRound, long nanosPerExtra, LongSupplier clock) {
@@ -38,14 +39,14 @@ public final class EventLoopThrottle {
      * Asks for permission to take a step now. Returns false if the step must wait. Call this on the
      * loop.
      *
-     * @param step runs after that wait, and may take the step then. It returns false if its
-     *     connection has closed, and does not count then
+     * @param step takes the step later; only run if this method returns false. It returns false if
+     *     its connection has closed in the meantime, and then does not count against the limit
      */
     public boolean take(ScheduledExecutorService loop, BooleanSupplier step) {
-        return lines.computeIfAbsent(loop, Line::new).take(step);
+        return queues.computeIfAbsent(loop, LoopQueue::new).take(step);
     }
 
-    private final class Line {
+    private final class LoopQueue {
         private final ScheduledExecutorService loop;
         private final ArrayDeque<BooleanSupplier> waiting = new ArrayDeque<>();
 
@@ -55,9 +56,9 @@ public final class EventLoopThrottle {
          */
         private long left = perRound;
 
-        private long endNanos;
+        private long roundEndNanos;
 
-        Line(ScheduledExecutorService loop) {
+        LoopQueue(ScheduledExecutorService loop) {
             this.loop = loop;
         }
 
@@ -66,14 +67,15 @@ public final class EventLoopThrottle {
                 waiting.add(step);
                 return false;
             }
-            leave(left - 1);
+            setLeft(left - 1);
             return true;
         }
 
-        private void leave(long steps) {
+        /** Sets {@code left}. At zero, this ends the round and schedules the next one. */
+        private void setLeft(long steps) {
             left = steps;
             if (steps == 0) {
-                endNanos = clock.getAsLong();
+                roundEndNanos = clock.getAsLong();
                 // The next round is scheduled, because a plain task could run right after this one,
                 // before the loop has looked at its sockets.
                 var _ = loop.schedule(this::nextRound, 0, TimeUnit.NANOSECONDS);
@@ -81,7 +83,7 @@ public final class EventLoopThrottle {
         }
 
         private void nextRound() {
-            long steps = perRound + (clock.getAsLong() - endNanos) / nanosPerExtra;
+            long steps = perRound + (clock.getAsLong() - roundEndNanos) / nanosPerExtra;
             try {
                 while (steps > 0 && !waiting.isEmpty()) {
                     if (waiting.remove().getAsBoolean()) {
@@ -89,7 +91,7 @@ public final class EventLoopThrottle {
                     }
                 }
             } finally {
-                leave(waiting.isEmpty() ? Math.min(steps, perRound) : 0);
+                setLeft(waiting.isEmpty() ? Math.min(steps, perRound) : 0);
             }
         }
     }

@@ -15,7 +15,7 @@ import io.netty.util.UncheckedBooleanSupplier;
  *
  * <p>A loop reads once from each connection in turn. How much it may read depends on how long it
  * took to handle the previous data. Most bytes cost nanoseconds, but a client can pack hundreds of
- * expensive requests into a few kilobytes, and the others would wait for all of them.
+ * expensive requests into a few kilobytes, and the other connections would wait for all of them.
  */
 public final class FairReads implements RecvByteBufAllocator {
     /** How long handling the data of one read should take at most. */
@@ -23,7 +23,10 @@ public final class FairReads implements RecvByteBufAllocator {
 
     private static final int BYTES_FIRST = 2 << 10;
 
-    /** The limit is never lower, so that concurrent requests still share a write of the log. */
+    /**
+     * The lowest limit for the bytes of one read. It is high enough so that concurrent requests
+     * still share a write of the log.
+     */
     static final int LIMIT_MIN = 4096;
 
     private final RecvByteBufAllocator sizes;
@@ -32,7 +35,7 @@ public final class FairReads implements RecvByteBufAllocator {
 
     /**
      * @param bytesMin size of the buffer for a connection that sends little
-     * @param bytesMax most bytes of a read
+     * @param bytesMax maximum number of bytes in one read
      */
     public FairReads(int bytesMin, int bytesMax, Clock clock) {
         this.sizes =
@@ -45,7 +48,7 @@ public final class FairReads implements RecvByteBufAllocator {
     }
 
     @Override
-    @SuppressWarnings("deprecation") // of the interface, which has no successor yet
+    @SuppressWarnings("deprecation") // Netty has deprecated Handle, but has no successor yet.
     public Handle newHandle() {
         return new Turns((ExtendedHandle) sizes.newHandle());
     }
@@ -64,6 +67,8 @@ public final class FairReads implements RecvByteBufAllocator {
 
         @Override
         public ByteBuf allocate(ByteBufAllocator allocator) {
+            // `sizes` returns a lent buffer of BufferLoan.BYTES, or one of the size that it
+            // guesses. If the limit is lower, use a buffer that enforces it.
             boolean isLimited = limit < Math.max(BufferLoan.BYTES, sizes.guess());
             return isLimited ? allocator.ioBuffer(guess()) : sizes.allocate(allocator);
         }
@@ -80,7 +85,10 @@ public final class FairReads implements RecvByteBufAllocator {
             readNanos = clock.monotonicNanos();
         }
 
-        /** Called after the data has been handled. */
+        /**
+         * Adjusts the limit to the time that handling the data has taken. Netty calls this
+         * afterwards.
+         */
         @Override
         public void readComplete() {
             super.readComplete();

@@ -10,7 +10,10 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/** Creates the pools of threads for work that may block. They end with the member's other parts. */
+/**
+ * Creates the pools of threads for work that may block. They are shut down together with the
+ * member's other parts.
+ */
 public final class ThreadPools {
     /** How many tasks may wait for a password thread. Further ones are rejected. */
     public static final int PASSWORDS_WAITING_MAX = 1024;
@@ -34,7 +37,7 @@ public final class ThreadPools {
 
     /** Threads for sending and receiving snapshots, which block on the disk and on the peer. */
     public ExecutorService transfers() {
-        return ending("transfers", Executors.newCachedThreadPool(patient("transfer-")));
+        return shutDownOnClose("transfers", Executors.newCachedThreadPool(patient("transfer-")));
     }
 
     /**
@@ -43,7 +46,7 @@ public final class ThreadPools {
      */
     public ExecutorService backgroundTransfers() {
         ThreadFactory threads = named("transfer-");
-        return ending(
+        return shutDownOnClose(
                 "transfers",
                 Executors.newCachedThreadPool(
                         work -> threads.newThread(ThreadScheduling.inBackground(work))));
@@ -55,12 +58,12 @@ public final class ThreadPools {
      */
     public ExecutorService passwords() {
         int threads = Math.max(1, cores / 2);
-        return ending(
+        return shutDownOnClose(
                 "password threads",
                 new ThreadPoolExecutor(
                         threads,
                         threads,
-                        0,
+                        /* keepAliveTime= */ 0,
                         TimeUnit.SECONDS,
                         new ArrayBlockingQueue<>(PASSWORDS_WAITING_MAX),
                         patient("password-")));
@@ -71,20 +74,20 @@ public final class ThreadPools {
         // At least two, so that a single long call does not hold up all others.
         int threads = Math.max(2, cores);
         ExecutorService reads =
-                ending("readers", Executors.newFixedThreadPool(threads, named("read-")));
+                shutDownOnClose("readers", Executors.newFixedThreadPool(threads, named("read-")));
         ExecutorService deliveries =
-                ending(
+                shutDownOnClose(
                         "watch delivery",
                         Executors.newFixedThreadPool(threads, named("watch-delivery-")));
         ExecutorService background =
-                ending("background calls", Executors.newVirtualThreadPerTaskExecutor());
+                shutDownOnClose("background calls", Executors.newVirtualThreadPerTaskExecutor());
         ExecutorService computations =
-                ending(
+                shutDownOnClose(
                         "computations",
                         Executors.newFixedThreadPool(
                                 Math.max(2, cores / 2), patient("computation-")));
         ScheduledThreadPoolExecutor timer =
-                ending(
+                shutDownOnClose(
                         "timer",
                         new ScheduledThreadPoolExecutor(
                                 1,
@@ -94,16 +97,19 @@ public final class ThreadPools {
                                         .factory()));
         // Most of its tasks are cancelled long before they are due.
         timer.setRemoveOnCancelPolicy(true);
-        Semaphore longListsAtOnce = new Semaphore(Math.max(1, cores / 2), true);
+        Semaphore longListsAtOnce = new Semaphore(Math.max(1, cores / 2), /* fair= */ true);
         return new CallThreads(reads, deliveries, longListsAtOnce, background, computations, timer);
     }
 
-    private <E extends ExecutorService> E ending(String name, E pool) {
+    private <E extends ExecutorService> E shutDownOnClose(String name, E pool) {
         parts.onClose(name, pool::shutdownNow);
         return pool;
     }
 
-    /** For threads with long work, which requests may interrupt. */
+    /**
+     * Creates threads for long work. They ask for a long time slice, so that the threads that serve
+     * requests can preempt them.
+     */
     private ThreadFactory patient(String prefix) {
         ThreadFactory threads = named(prefix);
         return work -> threads.newThread(ThreadScheduling.patiently(work));

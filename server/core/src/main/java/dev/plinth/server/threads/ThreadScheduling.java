@@ -24,6 +24,7 @@ public final class ThreadScheduling {
     private static final int SETTLED_QUICK_NICE = 10;
     private static final int SETTLED_OPTIMIZING_NICE = 15;
 
+    // The names of the threads of the JVM's two JIT compilers.
     private static final String QUICK = "C1 Compiler";
     private static final String OPTIMIZING = "C2 Compiler";
 
@@ -34,14 +35,15 @@ public final class ThreadScheduling {
     private static final int WRITER_NICE = 5;
 
     // The time slices that threads ask Linux for. A thread with a shorter slice may preempt one
-    // with a longer slice. The short slice lasts for a whole turn of a socket's thread, and is
+    // with a longer slice. The short slice is long enough for one round of work of a socket's
+    // thread, and is
     // below the kernel's default for two cores. The long one is barely longer, because a thread
     // that cannot preempt it has to wait for its end, even while another core is idle.
     private static final long SHORT_SLICE_NANOS = 1_000_000;
     private static final long LONG_SLICE_NANOS = 1_100_000;
 
     /**
-     * The threads that requests wait for, which get the short slice. The last one collects garbage.
+     * The threads that requests wait for, which get the short slice. "VM Thread" collects garbage.
      */
     private static final List<String> URGENT =
             List.of("raft-loop", "wal-writer", "apply-loop", "VM Thread");
@@ -56,8 +58,8 @@ public final class ThreadScheduling {
     private static final List<String> WRITERS = List.of("committer", "wal-filler");
 
     /**
-     * The compilers that have their final priority. They outlive a member that starts again, and
-     * must not be lowered twice.
+     * The compilers that have their final priority. The compilers outlive a member that restarts
+     * within this process, and must not be lowered twice.
      */
     private static final Set<String> SETTLED = ConcurrentHashMap.newKeySet();
 
@@ -84,8 +86,8 @@ public final class ThreadScheduling {
         return Runtime.getRuntime().availableProcessors() == 1
                 ? List.of()
                 : List.of(
-                        settling(QUICK, operations, 1_000, log),
-                        settling(OPTIMIZING, operations, 10_000, log));
+                        settling(QUICK, operations, /* operationsMin= */ 1_000, log),
+                        settling(OPTIMIZING, operations, /* operationsMin= */ 10_000, log));
     }
 
     private static CompilerIdleDetector settling(
@@ -95,8 +97,8 @@ public final class ThreadScheduling {
     }
 
     /**
-     * Gives both compilers their final priorities now. This is for a process that gets its code
-     * compiled before it serves, while the clients of another one need the cores.
+     * Gives both compilers their final priorities now. This is for a new process that warms up
+     * before it takes over from an old one, whose clients need the cores meanwhile.
      */
     public static void settleCompilers(Log log) {
         settle(QUICK, log);
@@ -105,6 +107,8 @@ public final class ThreadScheduling {
 
     private static void settle(String compiler, Log log) {
         if (SETTLED.add(compiler)) {
+            // lower() adds to the nice value, and lowerCompiler has already added COMPILER_NICE for
+            // the optimizing compiler.
             int steps =
                     compiler.equals(QUICK)
                             ? SETTLED_QUICK_NICE
@@ -142,7 +146,10 @@ public final class ThreadScheduling {
         }
     }
 
-    /** Lets requests interrupt background work. Only if the member has the process to itself. */
+    /**
+     * Sets the time slices so that requests can preempt background work, and lowers the priority of
+     * the threads that write files. Use this only if the member has the process to itself.
+     */
     public static void setSlices(Log log) {
         try {
             var _ = TimeSlices.set(URGENT, SHORT_SLICE_NANOS);
@@ -171,7 +178,7 @@ public final class ThreadScheduling {
         return withSlice(LONG_SLICE_NANOS, work);
     }
 
-    /** Like {@link #patiently}, and the thread gets as small a share as the committer. */
+    /** Like {@link #patiently}, and the thread also lowers its priority by {@link #WRITER_NICE}. */
     public static Runnable inBackground(Runnable work) {
         return patiently(() -> {
             IS_LOWERED.set(ThreadPriorities.lowerOwn(WRITER_NICE));
@@ -180,8 +187,9 @@ public final class ThreadScheduling {
     }
 
     /**
-     * Whether this thread may have a low priority, which a thread that it starts would inherit. Any
-     * thread may have started the carrier of a virtual one.
+     * Whether this thread may have a low priority, which a thread that it starts would inherit.
+     * This is always true for a virtual thread, because a background thread may have started its
+     * carrier.
      */
     public static boolean isInBackground() {
         return Thread.currentThread().isVirtual() || IS_LOWERED.get();

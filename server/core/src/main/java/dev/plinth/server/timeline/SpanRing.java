@@ -10,8 +10,8 @@ import java.util.List;
  * the log. It is one track of a {@link Timeline}. Times are monotonic nanoseconds.
  *
  * <p>One thread at a time writes, in the order of the spans' ends. That costs four stores and no
- * allocation. Any thread may read, and never delays the writer: it checks after each span that the
- * writer has not overwritten it.
+ * allocation. Any thread may read, and never delays the writer: after reading each span, a reader
+ * checks that the writer has not overwritten that span.
  *
  * <p>The ring begins small, and doubles while it would otherwise lose a span of the last minute.
  */
@@ -19,7 +19,9 @@ public final class SpanRing {
     /** The value of a span that has not ended. */
     public static final long RUNNING = Long.MAX_VALUE;
 
+    /** The value of {@link #runningSinceNanos} while no span runs. */
     private static final long IDLE = Long.MIN_VALUE;
+
     private static final int WORDS = 3;
     private static final int FIRST_CAPACITY = 16;
     private static final long KEPT_NANOS = 60_000_000_000L;
@@ -27,16 +29,19 @@ public final class SpanRing {
     /**
      * A piece of work, or a moment if it has no length.
      *
-     * @param value what the track says about it, such as an index of the log
+     * @param value a number whose meaning depends on the track, such as an index of the log
      */
     public record Span(long value, long beginNanos, long endNanos) {
-        /** How much of it lies between two times. */
+        /** How many nanoseconds of this span lie between two times. */
         public long nanosWithin(long fromNanos, long toNanos) {
             return overlap(beginNanos, endNanos, fromNanos, toNanos);
         }
     }
 
-    /** The memory for the spans from number {@code first} on. */
+    /**
+     * The memory for the spans from number {@code first} on. Spans are numbered from 0, and each
+     * takes three words: its value, its begin and its end.
+     */
     private static final class Ring {
         final int capacity;
         final long first;
@@ -48,55 +53,65 @@ public final class SpanRing {
             this.words = new long[WORDS * capacity];
         }
 
-        int place(long number) {
+        int offsetOf(long number) {
             return WORDS * (int) (number & (capacity - 1));
         }
     }
 
     private final int capacityMax;
 
-    /** Readers load it after the count, so it has all spans that they have counted. */
+    /**
+     * Readers read this field after {@link #count}, so the ring has all spans that they have
+     * counted.
+     */
     private volatile Ring ring;
 
     private volatile long count;
     private volatile long runningSinceNanos = IDLE;
 
     /**
-     * @param capacityBits it keeps up to 2 to the power of this many spans, less one
+     * @param capacityBits the ring keeps at most {@code 2^capacityBits - 1} spans
      */
     public SpanRing(int capacityBits) {
         capacityMax = 1 << capacityBits;
-        ring = new Ring(Math.min(FIRST_CAPACITY, capacityMax), 0);
+        ring = new Ring(Math.min(FIRST_CAPACITY, capacityMax), /* first= */ 0);
     }
 
     public void add(long value, long beginNanos, long endNanos) {
         long number = count;
         Ring target = ringFor(number, endNanos);
         long[] words = target.words;
-        int at = target.place(number);
+        int at = target.offsetOf(number);
         words[at] = value;
         words[at + 1] = beginNanos;
         words[at + 2] = endNanos;
         count = number + 1;
     }
 
+    /**
+     * Returns the ring in which to write the span with this number. Doubles the ring first if it
+     * would otherwise lose a recent span.
+     */
     private Ring ringFor(long number, long nowNanos) {
         Ring old = ring;
+        // The span that readers can no longer trust once this one is counted, because its slot is
+        // the next to be overwritten.
         long lost = number + 1 - old.capacity;
         if (old.capacity == capacityMax
                 || lost < old.first
-                || nowNanos - old.words[old.place(lost) + 2] > KEPT_NANOS) {
+                || nowNanos - old.words[old.offsetOf(lost) + 2] > KEPT_NANOS) {
             return old;
         }
         Ring larger = new Ring(2 * old.capacity, lost);
         for (long each = lost; each < number; each++) {
-            System.arraycopy(old.words, old.place(each), larger.words, larger.place(each), WORDS);
+            System.arraycopy(
+                    old.words, old.offsetOf(each), larger.words, larger.offsetOf(each), WORDS);
         }
         ring = larger;
         return larger;
     }
 
-    /** Adds a moment. */
+    /** Adds a span of length zero. */
     public void mark(long value, long nanos) {
         add(value, nanos, nanos);
     }
@@ -118,7 +133,7 @@ public final class SpanRing {
     /** Ends the running span, and keeps it only if it has done any work. */
     public void endIf(boolean hasWorked, long nanos) {
         if (hasWorked) {
-            end(0, nanos);
+            end(/* value= */ 0, nanos);
         } else {
             cancel();
         }
@@ -137,7 +152,7 @@ public final class SpanRing {
         Ring seen = ring;
         long[] words = seen.words;
         for (long number = newest; number >= seen.first; number--) {
-            int at = seen.place(number);
+            int at = seen.offsetOf(number);
             long value = words[at];
             long begin = words[at + 1];
             long end = words[at + 2];
@@ -165,14 +180,14 @@ public final class SpanRing {
         Ring seen = ring;
         long[] words = seen.words;
         for (long number = newest; number >= seen.first; number--) {
-            int at = seen.place(number);
+            int at = seen.offsetOf(number);
             long begin = words[at + 1];
             long end = words[at + 2];
             if (isOverwritten(seen, number) || end < fromNanos) {
                 break;
             }
             if (begin == since && end > begin) {
-                since = IDLE; // it has ended since the first line
+                since = IDLE; // The running span has ended meanwhile, and is counted here.
             }
             nanos += overlap(begin, end, fromNanos, toNanos);
         }
@@ -188,7 +203,7 @@ public final class SpanRing {
         long counted = count;
         Ring seen = ring;
         long oldest = Math.max(seen.first, counted - seen.capacity + 1);
-        return oldest <= 0 || seen.words[seen.place(oldest) + 2] < nanos;
+        return oldest <= 0 || seen.words[seen.offsetOf(oldest) + 2] < nanos;
     }
 
     private boolean isOverwritten(Ring seen, long number) {

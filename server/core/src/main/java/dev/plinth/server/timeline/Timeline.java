@@ -2,17 +2,19 @@ package dev.plinth.server.timeline;
 
 /**
  * Records when a member's loops did what, so that a slow call can be explained afterwards. Each
- * component is a <em>track</em> of recent time spans, and has one writer. Below, "it" is the
- * member, and "with" names the value that each span carries.
+ * component is a <em>track</em> of recent time spans, and has one writer. The parameters say what
+ * the spans of each track are, and which value they carry, if any.
  *
- * @param appended when it appended entries as the leader, with the last index
- * @param received when it got entries from a leader, with the last index
- * @param written its writes to the log with their syncs, with the last index
- * @param stored when raft learned of such a write, with the last index
- * @param committed when it learned of a commit index
- * @param applying when it began to apply a batch, with the first index
- * @param rounds the rounds that have confirmed reads, from request to response
- * @param lateTicks from when a tick of raft was due until it ran, with the time between ticks
+ * @param appended when the member appended entries as the leader; the value is the last index
+ * @param received when the member got entries from a leader; the value is the last index
+ * @param written the writes to the log, including their syncs; the value is the last index
+ * @param stored when raft learned of such a write; the value is the last index
+ * @param committed when the member learned of a commit index
+ * @param applying when the member began to apply a batch; the value is the first index
+ * @param rounds the ReadIndex rounds that have confirmed linearizable reads, from request to
+ *     response
+ * @param lateTicks from when a tick of raft was due until it ran; the value is the time between
+ *     ticks
  * @param flushes moves of changes into the pages of the database file
  * @param checkpoints writes and syncs of that file
  * @param compaction the steps of the compactor
@@ -34,6 +36,8 @@ public record Timeline(
     /** From this delay on, a thread counts as late. An ordinary wait for a core is shorter. */
     public static final long LATE_NANOS = 10_000_000;
 
+    // The capacities of the tracks, as powers of two: for those with a span per batch of entries,
+    // and for the others.
     private static final int BATCH_BITS = 10;
     private static final int BACKGROUND_BITS = 8;
 
@@ -54,7 +58,10 @@ public record Timeline(
                 new SpanRing(BACKGROUND_BITS));
     }
 
-    /** Notes a tick if it is late. Only for a thread that never waits for a disk. */
+    /**
+     * Records a tick if it is late. Call this only from a thread that never waits for a disk, so
+     * that a slow disk cannot be the cause of the delay.
+     */
     public void ticked(long dueNanos, long nowNanos, long tickNanos) {
         if (nowNanos - dueNanos >= LATE_NANOS) {
             lateTicks.add(tickNanos, dueNanos, nowNanos);

@@ -43,12 +43,13 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
     /**
      * The checks for accepted connections.
      *
-     * @param endpoint type of listener, for the log
-     * @param revoked null if there is no revocation list
+     * @param endpoint type of listener, such as {@code client} or {@code peer}, for the log
+     * @param revoked the certificate revocation list; null if there is none
      * @param matchesAddress whether a certificate's names must match the remote address
-     * @param fallbacks learns the outcome of handshakes
+     * @param fallbacks is told the outcome of each handshake, to remember the hosts that need the
+     *     JDK's TLS engine instead of BoringSSL
      * @param lookups runs DNS lookups
-     * @param warnings limits the lines about rejections
+     * @param warnings limits the rate of log lines about rejections
      */
     record Rules(
             String endpoint,
@@ -126,6 +127,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                     && names != null
                     && rules.matchesAddress()
                     && ctx.channel().remoteAddress() instanceof InetSocketAddress remote) {
+                // Stop reading until the DNS lookups have decided whether to accept the client.
                 ctx.channel().config().setAutoRead(false);
                 rules.lookups()
                         .execute(() -> match(ctx, handshake, leaf, names, remote.getAddress()));
@@ -159,12 +161,12 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                         ctx.channel().config().setAutoRead(true);
                         accept(ctx, handshake);
                     } else {
-                        reject(ctx, new RefusedCertificate(mismatch(names, remote), leaf));
+                        reject(ctx, new RefusedCertificate(mismatchMessage(names, remote), leaf));
                     }
                 });
     }
 
-    private static String mismatch(CertificateNames names, InetAddress remote) {
+    private static String mismatchMessage(CertificateNames names, InetAddress remote) {
         String addresses =
                 names.addresses().stream().map(InetAddress::getHostAddress).collect(joining(", "));
         return names.hosts().isEmpty()
@@ -244,7 +246,10 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** A failed handshake is reported through its event, so later exceptions do not matter. */
+    /**
+     * A failed handshake is reported through its event, so an exception before the client is
+     * accepted only closes the connection.
+     */
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
         if (isAccepted) {
@@ -270,7 +275,7 @@ final class AcceptedConnection extends ChannelInboundHandlerAdapter {
                 : String.valueOf(channel.remoteAddress());
     }
 
-    /** The remote address without its port. All clients of a Unix socket have the same. */
+    /** The remote address without its port. Empty for the clients of a Unix socket. */
     static String host(Channel channel) {
         return channel.remoteAddress() instanceof InetSocketAddress remote
                 ? remote.getAddress().getHostAddress()

@@ -11,14 +11,16 @@ import java.util.Locale;
  * components are the DNS names and IP addresses in the certificate.
  */
 record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
-    private static String withoutRoot(String host) {
+    /** The host name in lower case, and without a final dot. */
+    private static String normalized(String host) {
         String lower = host.toLowerCase(Locale.ROOT);
         return lower.endsWith(".") ? lower.substring(0, lower.length() - 1) : lower;
     }
 
     /**
-     * Whether the certificate matches the client's address. One without names matches any address.
-     * This does DNS lookups, so it blocks. As in etcd, a star stands for any number of labels here.
+     * Whether the certificate matches the client's address. A certificate without names and
+     * addresses matches any client. This does DNS lookups, so it blocks. As in etcd, the star in a
+     * name such as {@code *.example.com} stands for any number of labels here.
      */
     boolean fits(InetAddress remote, ReverseNames names) {
         if (addresses.isEmpty() && hosts.isEmpty()) {
@@ -34,9 +36,9 @@ record AddressMatch(List<String> hosts, List<InetAddress> addresses) {
     }
 
     private boolean coversName(String found) {
-        String name = withoutRoot(found);
+        String name = normalized(found);
         for (String host : hosts) {
-            String pattern = withoutRoot(host);
+            String pattern = normalized(host);
             if (pattern.startsWith("*.")
                     ? name.endsWith(pattern.substring(1))
                     : name.equals(pattern)) {

@@ -16,7 +16,7 @@ import java.util.random.RandomGenerator;
 /**
  * The certificate for {@code --auto-tls} and {@code --peer-auto-tls}. It is generated once, stored
  * in the data directory, and never renewed. The file names are etcd's, so that either program can
- * use the other's.
+ * use the other's certificate.
  *
  * <pre>
  *  DATA-DIR/fixtures/client|peer/   0700
@@ -28,12 +28,13 @@ public final class AutoTlsCertificate {
     private AutoTlsCertificate() {}
 
     /**
-     * Returns the settings with the certificate in the directory, which is generated if it does not
-     * exist. Settings that already have a certificate are not changed.
+     * Returns the settings with the certificate in {@code folder}, and first generates that
+     * certificate if it does not exist. Settings without auto TLS, or with a certificate of their
+     * own, are returned unchanged.
      *
      * @param folder {@code fixtures/client} or {@code fixtures/peer} in the data directory
      * @param hosts the hosts in the listen URLs
-     * @throws TlsException if it cannot be generated or written
+     * @throws TlsException if the certificate cannot be generated or written
      */
     public static TlsSettings complete(
             TlsSettings settings,
@@ -77,13 +78,16 @@ public final class AutoTlsCertificate {
      * complete.
      */
     private static void write(Path file, String text) throws IOException {
-        Path apart = file.resolveSibling(file.getFileName() + ".tmp");
-        Files.deleteIfExists(apart);
+        Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
+        Files.deleteIfExists(temporary);
         Files.createFile(
-                apart,
+                temporary,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        Files.writeString(apart, text, StandardOpenOption.WRITE);
+        Files.writeString(temporary, text, StandardOpenOption.WRITE);
         Files.move(
-                apart, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+                temporary,
+                file,
+                StandardCopyOption.ATOMIC_MOVE,
+                StandardCopyOption.REPLACE_EXISTING);
     }
 }

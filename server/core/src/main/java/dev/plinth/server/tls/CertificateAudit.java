@@ -37,7 +37,7 @@ public final class CertificateAudit {
     /**
      * One result.
      *
-     * @param use the connections that it is about
+     * @param use the connections that the finding is about, such as {@code client port}
      */
     public record Finding(Level level, String use, String text) {}
 
@@ -56,7 +56,10 @@ public final class CertificateAudit {
         this.log = log;
     }
 
-    /** Reads the files, and opens no connection. Empty if the member has no TLS files. */
+    /**
+     * Checks the files without opening any connection, and returns the findings. Empty if the
+     * member has no TLS files.
+     */
     public static List<Finding> of(ServerConfig config, InstantSource clock, Log log) {
         CertificateAudit audit = new CertificateAudit(clock, log);
         TlsSettings peers = config.peers().tls();
@@ -70,20 +73,21 @@ public final class CertificateAudit {
         return List.copyOf(audit.findings);
     }
 
-    private void check(String use, TlsSettings settings, Purpose role, List<ListenUrl> advertised) {
+    private void check(
+            String use, TlsSettings settings, Purpose purpose, List<ListenUrl> advertised) {
         try {
             TlsProfile profile =
-                    role == Purpose.SERVER
+                    purpose == Purpose.SERVER
                             ? TlsProfiles.listening(settings, ServerTls.HTTP)
                             : TlsProfiles.dialing(settings);
-            ReloadingTlsContext side = LoggingReloadListener.open(profile, clock, log);
-            Identity own = side.identity();
+            ReloadingTlsContext context = LoggingReloadListener.open(profile, clock, log);
+            Identity own = context.identity();
             int before = findings.size();
             if (own != null) {
-                checkOwn(use, settings, side, own);
+                checkOwn(use, settings, context, own);
                 for (ListenUrl url : advertised) {
                     if (url.isSecure() && !url.isUnix()) {
-                        attempt(
+                        reportIfFails(
                                 use,
                                 own,
                                 () -> CertificateNames.requireHost(own.certificate(), url.host()));
@@ -95,11 +99,11 @@ public final class CertificateAudit {
                             new Finding(
                                     Level.OK,
                                     use,
-                                    own + " is valid until " + end(own.certificate())));
+                                    own + " is valid until " + expiry(own.certificate())));
                 }
             }
-            Authorities trusted = side.authorities();
-            if (trusted.file() != null && role == Purpose.SERVER) {
+            Authorities trusted = context.authorities();
+            if (trusted.file() != null && purpose == Purpose.SERVER) {
                 warnOfExpiry(use, trusted.file(), trusted.certificates());
             }
         } catch (TlsException e) {
@@ -108,9 +112,11 @@ public final class CertificateAudit {
     }
 
     private void checkOwn(
-            String use, TlsSettings settings, ReloadingTlsContext side, Identity own) {
-        attempt(use, own, () -> side.tryOut(own));
-        RefusedCertificate flaw = side.flaw(own);
+            String use, TlsSettings settings, ReloadingTlsContext context, Identity own) {
+        // tryOut fails if no handshake is possible with this certificate. A flaw is a reason for
+        // which the other end would refuse it.
+        reportIfFails(use, own, () -> context.tryOut(own));
+        RefusedCertificate flaw = context.flaw(own);
         if (flaw == null) {
             warnOfExpiry(use, own.file(), own.chain());
         } else {
@@ -118,20 +124,24 @@ public final class CertificateAudit {
         }
         Path revoked = settings.revoked();
         if (revoked != null) {
-            // Only peers show their certificates to somebody who has this list.
+            // Only between peers is a member's own certificate checked against this revocation
+            // list. For the client port, the empty chain only checks the list itself.
             List<X509Certificate> shown = settings.isForPeers() ? own.chain() : List.of();
-            attempt(
+            reportIfFails(
                     use,
                     own,
                     () -> new RevocationList(revoked).check(shown.toArray(Certificate[]::new)));
         }
     }
 
-    /** Peers usually have the same flags, so they allow the names that this member allows. */
+    /**
+     * Checks that this member's certificate has a name that the member itself allows for peers.
+     * Peers usually have the same flags, so they would otherwise refuse it.
+     */
     private void checkPeerName(String use, TlsSettings settings, TlsProfile profile, Identity own) {
         TlsProfile.Trust trust = profile.trust();
         if (settings.isForPeers() && trust != null) {
-            attempt(
+            reportIfFails(
                     use,
                     own,
                     () -> {
@@ -142,7 +152,7 @@ public final class CertificateAudit {
         }
     }
 
-    private void attempt(String use, Identity own, Check check) {
+    private void reportIfFails(String use, Identity own, Check check) {
         try {
             check.run();
         } catch (GeneralSecurityException e) {
@@ -153,8 +163,8 @@ public final class CertificateAudit {
     private void warnOfExpiry(String use, Path file, List<X509Certificate> all) {
         Instant now = clock.instant();
         for (X509Certificate one : all) {
-            if (end(one).isBefore(now.plus(SOON))) {
-                String verb = end(one).isBefore(now) ? "expired" : "expires";
+            if (expiry(one).isBefore(now.plus(SOON))) {
+                String verb = expiry(one).isBefore(now) ? "expired" : "expires";
                 findings.add(
                         new Finding(
                                 Level.WARNING,
@@ -164,12 +174,12 @@ public final class CertificateAudit {
                                                 CertificateNames.subject(one),
                                                 file,
                                                 verb,
-                                                end(one))));
+                                                expiry(one))));
             }
         }
     }
 
-    private static Instant end(X509Certificate certificate) {
+    private static Instant expiry(X509Certificate certificate) {
         return certificate.getNotAfter().toInstant();
     }
 }

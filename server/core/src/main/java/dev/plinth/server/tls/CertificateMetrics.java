@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Exports the days until each certificate and CA in use expires. These may differ from the ones in
- * the files, if a changed file was refused.
+ * Exports the days until each certificate and CA in use expires. The certificates in use may differ
+ * from the ones in the files, if a changed file was refused.
  */
 public final class CertificateMetrics {
     private static final double SECONDS_PER_DAY = 24 * 60 * 60;
@@ -23,19 +23,19 @@ public final class CertificateMetrics {
 
     /** Registers the metric. Each scrape reads the files again, as a new connection does. */
     public static void register(
-            Metrics metrics, List<ReloadingTlsContext> sides, InstantSource clock) {
+            Metrics metrics, List<ReloadingTlsContext> contexts, InstantSource clock) {
         metrics.gauges(
                 "plinth_certificate_expiry_days",
                 "Days until a certificate or a CA in use expires; negative if it has.",
                 List.of("file", "subject", "serial"),
                 () -> {
                     Map<List<String>, Double> days = new LinkedHashMap<>();
-                    for (ReloadingTlsContext side : sides) {
-                        Identity own = side.identity();
+                    for (ReloadingTlsContext context : contexts) {
+                        Identity own = context.identity();
                         if (own != null) {
                             add(days, own.file(), own.chain(), clock);
                         }
-                        Authorities trusted = side.authorities();
+                        Authorities trusted = context.authorities();
                         if (trusted.file() != null) {
                             add(days, trusted.file(), trusted.certificates(), clock);
                         }

@@ -49,6 +49,8 @@ public final class ClientTls {
     public void secure(Channel connection, String host, int port) {
         SslHandler handler = dialer.newHandler(connection.alloc(), host, port);
         handler.setHandshakeTimeoutMillis(ServerTls.HANDSHAKE_MILLIS);
+        // watch() adds a handler that records the outcome of the handshake, and returns the
+        // connection.
         TlsFastPath.addAround(handler, dialer.watch(connection).pipeline());
     }
 }

@@ -45,7 +45,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
         boolean isClientSecure = clients.stream().anyMatch(ListenUrl::isSecure);
         boolean isMetricsSecure = listeners.metrics().stream().anyMatch(ListenUrl::isSecure);
         if (!isClientSecure && !isMetricsSecure) {
-            return new ListenerSecurity(null, null);
+            return new ListenerSecurity(/* client= */ null, /* metrics= */ null);
         }
         TlsSettings given = config.clients().tls();
         if (config.clients().asksForAutoTls() && !given.isAutomatic()) {
@@ -79,7 +79,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
         }
     }
 
-    /** The certificates and CAs in use. */
+    /** The TLS contexts of the listeners, which have the certificates and CAs in use. */
     public Stream<ReloadingTlsContext> sides() {
         return Stream.of(client, metrics).filter(Objects::nonNull).map(ServerTls::side);
     }
@@ -89,6 +89,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
         if (client == null || !url.isSecure()) {
             return null;
         }
+        // If a URL without TLS shares this listener, it must accept both kinds of connections.
         return url.plain() == null ? client : client.optional();
     }
 
@@ -108,6 +109,7 @@ public record ListenerSecurity(@Nullable ServerTls client, @Nullable ServerTls m
     private static void warnOfIgnored(ServerConfig config, List<ListenUrl> urls, Log log) {
         boolean hasKey = config.clients().tls().hasCertificate();
         for (ListenUrl listener : urls) {
+            // If a URL without TLS shares the listener of a secure one, warn about that URL.
             ListenUrl url = Objects.requireNonNullElse(listener.plain(), listener);
             if (url.isSecure()) {
                 continue;

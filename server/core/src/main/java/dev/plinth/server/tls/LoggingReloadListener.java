@@ -13,10 +13,11 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.time.InstantSource;
 
-/** Logs what becomes of changed certificate, key and CA files. */
+/** Logs whether changed certificate, key and CA files were loaded or refused. */
 public record LoggingReloadListener(Log log) implements ReloadListener {
     /**
-     * Reads the files of a profile.
+     * Reads the files of a profile, and returns a context that logs their reloads with this
+     * listener.
      *
      * @throws TlsException naming the unusable file
      */

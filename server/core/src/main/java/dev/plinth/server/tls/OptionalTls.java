@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
 final class OptionalTls extends ByteToMessageDecoder {
     private static final byte HANDSHAKE_RECORD = 22;
 
-    /** As long as on a port without TLS, where clients may connect well before they send. */
+    /**
+     * How long to wait for the first byte. It is the same as on a port without TLS, where clients
+     * may connect long before they send.
+     */
     private static final long FIRST_BYTE_MINUTES = 5;
 
     private final ServerTls tls;
@@ -24,6 +27,10 @@ final class OptionalTls extends ByteToMessageDecoder {
     private final Runnable plain;
     private @Nullable Future<?> deadline;
 
+    /**
+     * Creates the handler. {@code secured} adds the handlers that follow TLS, and {@code plain}
+     * adds those of a connection without TLS.
+     */
     OptionalTls(ServerTls tls, Runnable secured, Runnable plain) {
         this.tls = tls;
         this.secured = secured;

@@ -74,7 +74,7 @@ public record PeerSecurity(@Nullable ServerTls listening, @Nullable ClientTls di
         }
     }
 
-    /** The certificates and CAs in use. */
+    /** The TLS contexts for both directions, which have the certificates and CAs in use. */
     public Stream<ReloadingTlsContext> sides() {
         return Stream.concat(
                 Stream.ofNullable(listening).map(ServerTls::side),

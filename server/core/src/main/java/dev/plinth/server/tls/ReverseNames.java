@@ -41,8 +41,8 @@ interface ReverseNames {
     List<String> all(InetAddress address);
 
     /**
-     * Some JNDI providers can load code. This always uses the JDK's DNS provider, which only
-     * returns text.
+     * Asks DNS for the PTR records of an address. Some JNDI providers can load code, so this always
+     * uses the JDK's DNS provider, which only returns text.
      */
     @SuppressWarnings({"BanJNDI", "JdkObsolete"}) // JNDI asks for a Hashtable
     private static List<String> records(InetAddress address) {
@@ -69,22 +69,22 @@ interface ReverseNames {
     }
 
     /**
-     * The name under which DNS stores the records: the address in reverse order, by bytes (IPv4) or
-     * digits (IPv6).
+     * The name under which DNS stores the PTR records: the address in reverse order, by bytes
+     * (IPv4) or hexadecimal digits (IPv6).
      */
     static String question(InetAddress address) {
         byte[] bytes = address.getAddress();
         StringBuilder name = new StringBuilder();
-        boolean isShort = address instanceof Inet4Address;
+        boolean isIpv4 = address instanceof Inet4Address;
         for (int i = bytes.length - 1; i >= 0; i--) {
             int value = bytes[i] & 0xFF;
-            if (isShort) {
+            if (isIpv4) {
                 name.append(value).append('.');
             } else {
                 name.append(Integer.toHexString(value & 0xF)).append('.');
                 name.append(Integer.toHexString(value >>> 4)).append('.');
             }
         }
-        return name.append(isShort ? "in-addr.arpa" : "ip6.arpa").toString();
+        return name.append(isIpv4 ? "in-addr.arpa" : "ip6.arpa").toString();
     }
 }

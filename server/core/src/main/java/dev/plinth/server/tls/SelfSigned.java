@@ -46,8 +46,8 @@ import org.bouncycastle.util.IPAddress;
  * The certificate that {@code --auto-tls} and {@code --peer-auto-tls} generate: self-signed, with a
  * P-521 key, for the given hosts. As in etcd, its organization is "etcd".
  *
- * @param certificate PEM
- * @param key PEM; SEC 1 for a curve
+ * @param certificate the certificate as PEM
+ * @param key the private key as PEM: in SEC 1 format for an elliptic curve, and in PKCS #8 for RSA
  */
 public record SelfSigned(String certificate, String key) {
     /** The curves, each with the signature that goes with it. */
@@ -82,7 +82,7 @@ public record SelfSigned(String certificate, String key) {
     /** Like {@link #make}, for a year and with a P-256 key, whose handshakes are much cheaper. */
     public static SelfSigned withSmallKey(List<String> hosts, Instant now, RandomGenerator random)
             throws GeneralSecurityException, IOException {
-        return make(Curve.P256, hosts, now, 1, random);
+        return make(Curve.P256, hosts, now, /* years= */ 1, random);
     }
 
     /** Like {@link #make}, for a year and with an RSA key of 2048 bits, as kubeadm makes them. */
@@ -95,7 +95,7 @@ public record SelfSigned(String certificate, String key) {
                 new AlgorithmIdentifier(
                         PKCSObjectIdentifiers.sha256WithRSAEncryption, DERNull.INSTANCE);
         return new SelfSigned(
-                certificate(pair, algorithm, hosts, now, 1, random),
+                certificate(pair, algorithm, hosts, now, /* years= */ 1, random),
                 PemKeys.text("PRIVATE KEY", pair.getPrivate().getEncoded()));
     }
 
@@ -132,6 +132,7 @@ public record SelfSigned(String certificate, String key) {
         random.nextBytes(serial);
 
         V3TBSCertificateGenerator fields = new V3TBSCertificateGenerator();
+        // A serial number must be positive. Setting the lowest bit rules out zero.
         fields.setSerialNumber(new ASN1Integer(new BigInteger(1, serial).setBit(0)));
         fields.setSignature(algorithm);
         fields.setIssuer(name);
@@ -156,14 +157,21 @@ public record SelfSigned(String certificate, String key) {
     private static Extensions extensions(List<String> hosts) throws IOException {
         ExtensionsGenerator all = new ExtensionsGenerator();
         int usages = KeyUsage.digitalSignature | KeyUsage.keyEncipherment | KeyUsage.keyCertSign;
-        all.addExtension(Extension.keyUsage, true, new KeyUsage(usages));
+        all.addExtension(Extension.keyUsage, /* critical= */ true, new KeyUsage(usages));
         KeyPurposeId[] purposes = {KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth};
-        all.addExtension(Extension.extendedKeyUsage, false, new ExtendedKeyUsage(purposes));
+        all.addExtension(
+                Extension.extendedKeyUsage, /* critical= */ false, new ExtendedKeyUsage(purposes));
         // The certificate signs itself, and RFC 5280 lets only authorities sign certificates.
-        all.addExtension(Extension.basicConstraints, true, new BasicConstraints(true));
+        all.addExtension(
+                Extension.basicConstraints,
+                /* critical= */ true,
+                new BasicConstraints(/* cA= */ true));
         GeneralName[] names = hosts.stream().map(SelfSigned::name).toArray(GeneralName[]::new);
         if (names.length > 0) {
-            all.addExtension(Extension.subjectAlternativeName, false, new GeneralNames(names));
+            all.addExtension(
+                    Extension.subjectAlternativeName,
+                    /* critical= */ false,
+                    new GeneralNames(names));
         }
         return all.generate();
     }

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Records the server name (SNI) in a client's TLS ClientHello, and leaves the pipeline. The TLS
- * engines cannot be asked for it: the JDK's engine is set to ignore the name, and a resumed session
- * may have the name of an earlier connection.
+ * engines cannot be asked for that name: the JDK's engine is set to ignore the name, and a resumed
+ * session may have the name of an earlier connection.
  */
 final class ServerNameSniffer extends AbstractSniHandler<Boolean> {
     private static final AttributeKey<String> NAME =

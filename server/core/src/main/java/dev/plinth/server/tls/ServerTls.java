@@ -22,7 +22,7 @@ import javax.net.ssl.SSLException;
 
 /** TLS for accepted connections. Thread-safe. */
 public final class ServerTls {
-    /** HTTP/2, and HTTP/1.1 for clients that do not support it. */
+    /** The protocols for ALPN: HTTP/2, and HTTP/1.1 for clients that do not support it. */
     public static final List<String> HTTP = List.of("h2", "http/1.1");
 
     static final int HANDSHAKE_MILLIS = 10_000;
@@ -47,7 +47,8 @@ public final class ServerTls {
      * Reads the files. As in etcd, a certificate that others will refuse does not prevent the
      * start.
      *
-     * @param endpoint type of listener, {@code client} or {@code peer}, for the log
+     * @param endpoint type of listener, {@code client}, {@code metrics} or {@code peer}, for the
+     *     log
      * @param protocols protocols to offer through ALPN; the first one that both sides support is
      *     used
      * @param lookups runs DNS lookups
@@ -78,10 +79,12 @@ public final class ServerTls {
                     flaw.getMessage());
         }
         try {
-            var _ = side.context("");
+            // Build the TLS context now, so that an error prevents the start.
+            var _ = side.context(/* host= */ "");
         } catch (SSLException e) {
             throw new TlsException("TLS cannot be set up with " + own + ": " + e.getMessage(), e);
         }
+        // The reason why the faster BoringSSL cannot use this certificate, if there is one.
         String obstacle = TlsEngine.obstacle(own.certificate());
         if (obstacle != null) {
             log.info("the " + endpoint + " endpoint uses the JDK's TLS engine", "reason", obstacle);
@@ -98,12 +101,12 @@ public final class ServerTls {
                         lookups,
                         new LogRateLimiter(clock),
                         log),
-                false);
+                /* isOptional= */ false);
     }
 
     /** Returns a copy for a listener that also accepts connections without TLS. */
     ServerTls optional() {
-        return new ServerTls(side, settings, rules, true);
+        return new ServerTls(side, settings, rules, /* isOptional= */ true);
     }
 
     /**
@@ -135,6 +138,8 @@ public final class ServerTls {
         ChannelPipeline pipeline = connection.pipeline();
         String host = AcceptedConnection.host(connection);
         pipeline.addLast(new ServerNameSniffer());
+        // BoringSSL refuses some good client certificates, so EngineSelector chooses between it and
+        // the JDK's engine for each connection.
         if (settings.demandsCertificate()) {
             TlsFastPath.addAround(
                     new EngineSelector(side, settings.isForPeers(), host, HANDSHAKE_MILLIS),

@@ -11,18 +11,18 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks TLS settings, and makes profiles of them. The names of cipher suites are from IANA, as in
- * the JDK and Go; we also accept two older names from Go. The suites of TLS 1.3 are always on and
- * cannot be chosen.
+ * Checks TLS settings, and converts them to a {@link TlsProfile}, from which a TLS context is
+ * built. The names of cipher suites are from IANA, as in the JDK and Go; we also accept two older
+ * names from Go. The suites of TLS 1.3 are always on and cannot be chosen.
  */
 final class TlsProfiles {
-    private static final List<String> OF_TLS13 =
+    private static final List<String> TLS13_SUITES =
             List.of(
                     "TLS_AES_128_GCM_SHA256",
                     "TLS_AES_256_GCM_SHA384",
                     "TLS_CHACHA20_POLY1305_SHA256");
 
-    private static final List<String> USUAL =
+    private static final List<String> DEFAULT_SUITES =
             List.of(
                     "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
                     "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
@@ -54,6 +54,7 @@ final class TlsProfiles {
                     "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256",
                     "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256");
 
+    /** Go's two older names, which lack the suffix {@code _SHA256}. */
     private static final Set<String> WITHOUT_HASH =
             Set.of(
                     "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305",
@@ -72,8 +73,8 @@ final class TlsProfiles {
     }
 
     /**
-     * The profile of connections that this member opens. No CA has signed generated certificates,
-     * so with them the other side is not verified, as in etcd.
+     * The profile of connections that this member opens. With auto TLS, the certificates are
+     * self-signed, so the other side is not verified, as in etcd.
      */
     static TlsProfile dialing(TlsSettings settings) throws TlsException {
         return new TlsProfile(
@@ -97,7 +98,7 @@ final class TlsProfiles {
     private static TlsProfile.Offer offer(TlsSettings settings, List<String> protocols)
             throws TlsException {
         check(settings);
-        return new TlsProfile.Offer(versions(settings), enabled(settings), protocols);
+        return new TlsProfile.Offer(versions(settings), cipherSuites(settings), protocols);
     }
 
     /**
@@ -118,13 +119,15 @@ final class TlsProfiles {
                     "KeyFile and CertFile must both be present[key: %s, cert: %s]"
                             .formatted(text(settings.key()), text(settings.certificate())));
         }
+        // etcd's text, including its unmatched bracket.
         if ((settings.dialCertificate() == null) != (settings.dialKey() == null)) {
             throw new TlsException(
                     ("ClientKeyFile and ClientCertFile must both be present or both absent:"
                                     + " key: %s, cert: %s]")
                             .formatted(text(settings.dialKey()), text(settings.dialCertificate())));
         }
-        enabled(settings);
+        // Throws if the name of a cipher suite is unknown.
+        cipherSuites(settings);
     }
 
     private static String goList(List<String> words) {
@@ -142,22 +145,22 @@ final class TlsProfiles {
      *
      * @throws TlsException if a name is unknown
      */
-    private static List<String> enabled(TlsSettings settings) throws TlsException {
+    private static List<String> cipherSuites(TlsSettings settings) throws TlsException {
         List<String> suites = new ArrayList<>();
         List<String> versions = versions(settings);
         if (versions.contains("TLSv1.3")) {
-            suites.addAll(OF_TLS13);
+            suites.addAll(TLS13_SUITES);
         }
         if (settings.cipherSuites().isEmpty()) {
-            suites.addAll(USUAL);
+            suites.addAll(DEFAULT_SUITES);
         }
         for (String name : settings.cipherSuites()) {
-            if (OF_TLS13.contains(name)) {
+            if (TLS13_SUITES.contains(name)) {
                 continue;
             }
             if (WITHOUT_HASH.contains(name)) {
                 suites.add(name + "_SHA256");
-            } else if (USUAL.contains(name) || WEAK.contains(name)) {
+            } else if (DEFAULT_SUITES.contains(name) || WEAK.contains(name)) {
                 suites.add(name);
             } else {
                 throw new TlsException("unexpected TLS cipher suite \"" + name + "\"");

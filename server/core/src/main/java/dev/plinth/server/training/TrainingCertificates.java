@@ -11,9 +11,9 @@ import java.util.List;
 
 /**
  * Makes the TLS certificates for {@code plinth train}. It runs in a process of its own, to keep its
- * classes out of the AOT cache. The virtual machine links all classes of that cache at each start.
- * If one of them refers to Bouncy Castle, it first checks the signature of that jar, which takes
- * half a second.
+ * classes out of the AOT cache. The JVM links all classes of that cache at each start. If one of
+ * them refers to Bouncy Castle, the JVM first checks the signature of that jar, which takes half a
+ * second.
  */
 final class TrainingCertificates {
     private TrainingCertificates() {}

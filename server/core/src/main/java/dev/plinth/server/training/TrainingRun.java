@@ -26,9 +26,9 @@ import java.util.stream.IntStream;
 /**
  * The main class of {@code plinth train}. It runs members under every kind of load for a few
  * seconds: one that is alone, at its first start and after a restart, and a cluster of three. All
- * serve clients with and without mutual TLS, and use it between peers. The virtual machine records
- * which classes they need and which of their methods are hot. The launcher makes it save this
- * profile. A server that starts with the profile is ready sooner, and is fast sooner.
+ * of them serve clients with and without mutual TLS, and use mutual TLS between peers. The virtual
+ * machine records which classes they need and which of their methods are hot. The launcher makes it
+ * save this profile. A server that starts with the profile is ready sooner, and is fast sooner.
  *
  * <p>The load runs in another process. Every server would otherwise load the classes of its
  * clients, and compile their methods.
@@ -37,15 +37,16 @@ public final class TrainingRun {
     private static final int MEMBERS = 3;
     private static final int COMPILE_SECONDS_MAX = 60;
 
-    /** Compilers that work for less than this in a second have nothing waiting. */
+    /** The JIT compilers count as idle if they have worked for less than this during one second. */
     private static final int IDLE_COMPILE_MILLIS = 50;
 
     private static final Duration START_LIMIT = Duration.ofMinutes(1);
 
     /** A member's name, its host for clients, and its ports. */
     private record Address(String name, String host, int clientPort, int tlsPort, int peerPort) {
-        static Address of(String name, int host, Iterator<Integer> ports) {
-            return new Address(name, "127.0.0." + host, ports.next(), ports.next(), ports.next());
+        static Address of(String name, int lastOctet, Iterator<Integer> ports) {
+            return new Address(
+                    name, "127.0.0." + lastOctet, ports.next(), ports.next(), ports.next());
         }
 
         String client() {
@@ -92,15 +93,17 @@ public final class TrainingRun {
     /**
      * Runs the training and ends the process.
      *
-     * @param arguments the folder for the data, and the class path and main class of the load
+     * @param arguments the folder for the data, and the class path and main class of the program
+     *     that makes the load
      */
     public static void main(String[] arguments) {
+        // Three ports for the single member, and three for each member of the cluster.
         try (FreePorts reserved = FreePorts.reserve(3 * (1 + MEMBERS))) {
             Iterator<Integer> ports =
                     IntStream.iterate(reserved.get(0), port -> port + 1).iterator();
             System.exit(train(arguments[0], ports, arguments[1], arguments[2]));
         } catch (Exception | Error e) {
-            // The members that have started would keep the process alive.
+            // Halt, because the members that have started would keep the process alive.
             System.err.println("the training failed: " + e);
             Runtime.getRuntime().halt(1);
         }
@@ -118,7 +121,7 @@ public final class TrainingRun {
                 != 0) {
             throw new IOException("cannot make certificates in " + folder);
         }
-        Address alone = Address.of("alone", 1, ports);
+        Address alone = Address.of("alone", /* lastOctet= */ 1, ports);
         List<String> flags = alone.flags(folder + "/restarted", folder, List.of(alone));
         for (int start = 0; start < 2; start++) {
             try (EmbeddedMember member = start(flags)) {
@@ -193,6 +196,7 @@ public final class TrainingRun {
      * client's classes out of the AOT cache.
      */
     private static void putKey(Address member) throws IOException {
+        // "aw==" is the key "k" in base64.
         String body = "{\"key\":\"aw==\"}";
         String request =
                 "POST /v3/kv/put HTTP/1.0\r\nHost: localhost\r\nContent-Length: "

@@ -9,7 +9,7 @@ public final class Amounts {
 
     private Amounts() {}
 
-    /** Such as {@code 1.5 MiB}. */
+    /** Formats a size, such as {@code 1.5 MiB}. */
     public static String bytes(double bytes) {
         int unit = 0;
         double size = bytes;
@@ -20,7 +20,7 @@ public final class Amounts {
         return String.format(Locale.ROOT, unit == 0 ? "%.0f %s" : "%.1f %s", size, UNITS.get(unit));
     }
 
-    /** Such as {@code 2.5 ms} or {@code 3 days}. */
+    /** Formats a duration, such as {@code 2.5 ms} or {@code 3 days}. */
     public static String seconds(double seconds) {
         if (seconds < 1) {
             return String.format(Locale.ROOT, "%.1f ms", seconds * 1000);
@@ -36,12 +36,12 @@ public final class Amounts {
                 : Math.round(seconds / 86_400) + " days";
     }
 
-    /** Such as {@code 12,345}. */
+    /** Formats a count, such as {@code 12,345}. */
     public static String count(double count) {
         return String.format(Locale.ROOT, "%,d", Math.round(count));
     }
 
-    /** A share between 0 and 1, such as {@code 12 %}. */
+    /** Formats a share between 0 and 1 as a percentage, such as {@code 12 %}. */
     public static String percent(double share) {
         return Math.round(100 * share) + " %";
     }

@@ -12,7 +12,14 @@ import java.util.TreeSet;
  */
 final class ClusterRules {
     private static final double CLOCK_SECONDS_MAX = 1;
+
+    /** The number of measured round trips that is needed to judge a peer. */
     private static final int PROBES_MIN = 3;
+
+    /**
+     * Changes of the leader are reported from this number on, and only if there was more than one
+     * per hour.
+     */
     private static final int ELECTIONS_MIN = 5;
 
     private final RuleEvaluation evaluation;
@@ -27,24 +34,24 @@ final class ClusterRules {
 
     static void apply(RuleEvaluation evaluation) {
         ClusterRules rules = new ClusterRules(evaluation);
-        rules.leader();
-        rules.alarms();
-        new TreeSet<>(evaluation.facts.peers().keySet()).forEach(rules::peer);
+        rules.checkLeader();
+        rules.checkAlarms();
+        new TreeSet<>(evaluation.facts.peers().keySet()).forEach(rules::checkPeer);
         rules.summarizePeers();
-        rules.roundTrips();
-        rules.versions();
+        rules.checkRoundTrips();
+        rules.checkVersions();
     }
 
-    private void leader() {
+    private void checkLeader() {
         double elections = metrics.value("etcd_server_leader_changes_seen_total");
         if (metrics.value("etcd_server_has_leader") == 0) {
-            evaluation.found(
+            evaluation.addFinding(
                     Severity.ERROR,
                     "leader",
                     "there is no leader",
                     "Start members until more than half of them run, and check that they reach each other.");
         } else if (elections >= ELECTIONS_MIN && elections > facts.upSeconds() / 3600) {
-            evaluation.found(
+            evaluation.addFinding(
                     Severity.WARNING,
                     "leader",
                     "the leader has changed "
@@ -53,12 +60,12 @@ final class ClusterRules {
                             + Amounts.seconds(facts.upSeconds()),
                     "Unless members were restarted, look for a slow disk or network, or raise --election-timeout.");
         }
-        evaluation.otherwise("leader", "there is one", 0);
+        evaluation.addOkIfNoFinding("leader", "there is one", /* figure= */ 0);
     }
 
-    private void alarms() {
+    private void checkAlarms() {
         for (String alarm : new TreeSet<>(facts.alarms())) {
-            evaluation.found(
+            evaluation.addFinding(
                     Severity.ERROR,
                     "alarms",
                     SafeText.of(alarm) + " is raised, so writes are refused",
@@ -66,36 +73,36 @@ final class ClusterRules {
                             ? "See who takes the space with plinth ctl du. Delete or compact, run defrag --cluster, then alarm disarm (for a keyspace: keyspace update --quota, then keyspace disarm)."
                             : "Compare the members with plinth ctl endpoint hashkv --cluster, and follow \"Members with different keys\" in docs/operate/troubleshooting.md (for a keyspace: keyspace repair, then keyspace disarm).");
         }
-        evaluation.otherwise("alarms", "none", 0);
+        evaluation.addOkIfNoFinding("alarms", "none", /* figure= */ 0);
     }
 
-    private void peer(String id) {
+    private void checkPeer(String id) {
         String name = facts.peerName(id);
         boolean isConnected =
                 metrics.all("etcd_network_active_peers").stream()
                         .anyMatch(peer -> peer.label("Remote").equals(id) && peer.value() > 0);
         if (!isConnected) {
-            evaluation.found(
+            evaluation.addFinding(
                     Severity.WARNING,
                     "peers",
                     "there is no connection to " + name,
                     "Start it, or check its peer URL, the firewall and the peer certificates. Remove it if it is gone for good.");
             return;
         }
-        if (roundTrip(id) > facts.electionSeconds() / 10) {
-            evaluation.found(
+        if (roundTripP99Seconds(id) > facts.electionSeconds() / 10) {
+            evaluation.addFinding(
                     Severity.WARNING,
                     "peers",
                     "the round trip to "
                             + name
                             + " is long: p99 "
-                            + Amounts.seconds(roundTrip(id))
+                            + Amounts.seconds(roundTripP99Seconds(id))
                             + " since the start",
                     "Check the network and the load of both machines, or raise --election-timeout to ten round trips.");
         }
-        double ahead = clockAhead(id);
+        double ahead = clockAheadSeconds(id);
         if (Math.abs(ahead) > CLOCK_SECONDS_MAX) {
-            evaluation.found(
+            evaluation.addFinding(
                     Severity.WARNING,
                     "clocks",
                     "the clock of "
@@ -107,7 +114,7 @@ final class ClusterRules {
         }
     }
 
-    private double roundTrip(String id) {
+    private double roundTripP99Seconds(String id) {
         return metrics.quantile(
                 "etcd_network_peer_round_trip_time_seconds",
                 0.99,
@@ -115,7 +122,7 @@ final class ClusterRules {
                 bucket -> bucket.label("To").equals(id));
     }
 
-    private double clockAhead(String id) {
+    private double clockAheadSeconds(String id) {
         return metrics.all("plinth_peer_clock_offset_seconds").stream()
                 .filter(peer -> peer.label("To").equals(id))
                 .mapToDouble(Reading::value)
@@ -127,8 +134,8 @@ final class ClusterRules {
         if (peers.isEmpty()) {
             return;
         }
-        double longest = peers.stream().mapToDouble(this::roundTrip).max().orElse(0);
-        evaluation.otherwise(
+        double longest = peers.stream().mapToDouble(this::roundTripP99Seconds).max().orElse(0);
+        evaluation.addOkIfNoFinding(
                 "peers",
                 longest == 0
                         ? "all connected"
@@ -136,49 +143,59 @@ final class ClusterRules {
                 longest);
         if (metrics.has("plinth_peer_clock_offset_seconds")) {
             double apart =
-                    peers.stream().mapToDouble(id -> Math.abs(clockAhead(id))).max().orElse(0);
-            evaluation.otherwise("clocks", "at most " + Amounts.seconds(apart) + " apart", apart);
+                    peers.stream()
+                            .mapToDouble(id -> Math.abs(clockAheadSeconds(id)))
+                            .max()
+                            .orElse(0);
+            evaluation.addOkIfNoFinding(
+                    "clocks", "at most " + Amounts.seconds(apart) + " apart", apart);
         }
     }
 
-    private void roundTrips() {
+    /**
+     * Checks whether calls at a follower use the <em>shortcut</em>: Plinth's addition to raft with
+     * which they take one round trip between members instead of two.
+     */
+    private void checkRoundTrips() {
         if (facts.peers().isEmpty() || metrics.value("etcd_server_has_leader") == 0) {
             return;
         }
-        switch (current("plinth_raft_one_round_trip", "state")) {
-            case "in_use" -> evaluation.otherwise("round trips", "one, from any member", 0);
+        switch (activeLabel("plinth_raft_one_round_trip", "state")) {
+            case "in_use" ->
+                    evaluation.addOkIfNoFinding(
+                            "round trips", "one, from any member", /* figure= */ 0);
             case "off" ->
-                    twoRoundTrips(
+                    noteTwoRoundTrips(
                             "--one-round-trip is off", "Remove that flag, unless you need it off.");
             case "not_offered" ->
-                    twoRoundTrips(
+                    noteTwoRoundTrips(
                             "the leader does not offer the shortcut",
                             "It is an etcd or an older Plinth, or has --one-round-trip=false. Upgrade it, or run plinth ctl move-leader.");
             case "changing" ->
-                    twoRoundTrips(
+                    noteTwoRoundTrips(
                             "the members or the leader are changing",
                             "This ends by itself, once the change is applied.");
             case "too_few_voters" ->
-                    twoRoundTrips(
+                    noteTwoRoundTrips(
                             "too few voters take the shortcut",
                             "Every voter must be up and store entries within two --heartbeat-interval, so raise that for distant members. More than half of the voters must run with --one-round-trip.");
             default -> {}
         }
     }
 
-    private void twoRoundTrips(String reason, String remedy) {
-        evaluation.found(
+    private void noteTwoRoundTrips(String reason, String remedy) {
+        evaluation.addFinding(
                 Severity.NOTE,
                 "round trips",
                 "calls at a follower take two, because " + reason,
                 remedy);
     }
 
-    private void versions() {
-        String own = current("etcd_server_version", "server_version");
-        String cluster = current("etcd_cluster_version", "cluster_version");
+    private void checkVersions() {
+        String own = activeLabel("etcd_server_version", "server_version");
+        String cluster = activeLabel("etcd_cluster_version", "cluster_version");
         if (!cluster.isEmpty() && !own.startsWith(cluster + ".") && !own.equals(cluster)) {
-            evaluation.found(
+            evaluation.addFinding(
                     Severity.NOTE,
                     "versions",
                     "it runs "
@@ -187,10 +204,14 @@ final class ClusterRules {
                             + SafeText.of(cluster),
                     "Once all members run the new version and you need no way back, plinth ctl upgrade raises it.");
         }
-        evaluation.otherwise("versions", SafeText.of(facts.version()), 0);
+        evaluation.addOkIfNoFinding("versions", SafeText.of(facts.version()), /* figure= */ 0);
     }
 
-    private String current(String metric, String label) {
+    /**
+     * For a metric that marks the current state with the value 1, returns the label of that series.
+     * Empty if there is none.
+     */
+    private String activeLabel(String metric, String label) {
         return metrics.all(metric).stream()
                 .filter(series -> series.value() > 0)
                 .map(series -> series.label(label))

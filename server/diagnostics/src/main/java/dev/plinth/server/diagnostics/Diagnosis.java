@@ -6,7 +6,8 @@ package dev.plinth.server.diagnostics;
  * @param topic what was looked at, such as {@code disk}
  * @param text what was found, safe to print
  * @param remedy what to do; empty if nothing is wrong
- * @param figure orders the findings of a topic and a level: the larger, the worse
+ * @param figure a measured value that orders findings with the same topic and level: the larger,
+ *     the worse
  */
 public record Diagnosis(Severity level, String topic, String text, String remedy, double figure) {
     /** How bad a finding is, in rising order. */
@@ -22,10 +23,10 @@ public record Diagnosis(Severity level, String topic, String text, String remedy
     }
 
     public static Diagnosis of(Severity level, String topic, String text, String remedy) {
-        return new Diagnosis(level, topic, text, remedy, 0);
+        return new Diagnosis(level, topic, text, remedy, /* figure= */ 0);
     }
 
     public static Diagnosis fine(String topic, String text, double figure) {
-        return new Diagnosis(Severity.OK, topic, text, "", figure);
+        return new Diagnosis(Severity.OK, topic, text, /* remedy= */ "", figure);
     }
 }

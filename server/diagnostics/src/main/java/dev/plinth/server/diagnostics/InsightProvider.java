@@ -36,8 +36,8 @@ public final class InsightProvider implements ExtensionProvider {
         return new MemberExtension() {
             @Override
             public void attach(RunningMember member) {
-                // Only the main store records slow calls, because that needs a timer, and describes
-                // the whole process.
+                // Only the main store records slow calls, and no keyspace does: the record needs a
+                // timer, and describes the whole process.
                 SlowCallRecord slowCalls =
                         config.identity().isKeyspace() ? null : recordSlowCalls(member, clock, log);
                 if (config.identity().isKeyspace()) {
@@ -84,16 +84,17 @@ public final class InsightProvider implements ExtensionProvider {
         WriteAheadLog wal = member.opened().wal();
         if (wal != null) {
             SpanRing filling = timeline.filling();
-            wal.observeFiller(filling::begin, nanos -> filling.end(0, nanos));
+            wal.observeFiller(filling::begin, nanos -> filling.end(/* value= */ 0, nanos));
         }
         SlowCallRecord record = new SlowCallRecord(timeline, clock, log);
         member.services().measurements().slowCalls().recordWith(record);
-        long pause = SlowCallRecord.TURN_NANOS;
+        long periodNanos = SlowCallRecord.TURN_NANOS;
         var _ =
                 member.services()
                         .threads()
                         .timer()
-                        .scheduleWithFixedDelay(record::turn, pause, pause, TimeUnit.NANOSECONDS);
+                        .scheduleWithFixedDelay(
+                                record::turn, periodNanos, periodNanos, TimeUnit.NANOSECONDS);
         return record;
     }
 }

@@ -12,16 +12,18 @@ import org.jspecify.annotations.Nullable;
  * @param prefix the key prefix to look at, escaped as {@link SafeText}; by default all keys
  * @param depth how many levels below the prefix to tell apart; by default {@value #DEFAULT_DEPTH}
  * @param limit how many rows to return; by default {@value #DEFAULT_LIMIT}
- * @param millis the interval of {@code top}; by default {@value #DEFAULT_MILLIS}
+ * @param millis how long {@code top} observes the calls; by default {@value #DEFAULT_MILLIS}
  * @param recentSeconds how far {@code doctor} looks back for slow calls; by default {@value
  *     SlowCallReport#DEFAULT_SECONDS}
  */
 public record InsightRequest(
         @Nullable String prefix, int depth, int limit, int millis, int recentSeconds) {
-    /** Shows the kinds of objects of Kubernetes, such as {@code /registry/pods/}. */
+    /**
+     * With two levels, each kind of Kubernetes object gets a row, such as {@code /registry/pods/}.
+     */
     public static final int DEFAULT_DEPTH = 2;
 
-    /** Rows that fit on a screen. */
+    /** This many rows fit on a screen. */
     public static final int DEFAULT_LIMIT = 20;
 
     public static final int LIMIT_MAX = 10_000;
@@ -45,7 +47,7 @@ public record InsightRequest(
 
     /** A request for {@code du} or {@code top}. */
     public InsightRequest(@Nullable String prefix, int depth, int limit, int millis) {
-        this(prefix, depth, limit, millis, 0);
+        this(prefix, depth, limit, millis, /* recentSeconds= */ 0);
     }
 
     public byte[] prefixBytes() {

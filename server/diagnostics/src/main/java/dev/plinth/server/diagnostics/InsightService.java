@@ -39,13 +39,13 @@ final class InsightService {
      */
     static final int CONCURRENT_MAX = 4;
 
-    /** How soon an interval ends after its caller has gone. */
+    /** How often {@code top} checks whether its caller has cancelled the call. */
     private static final long CANCELLATION_CHECK_NANOS = 200_000_000L;
 
     /** The heap for a row in the tables of {@code du}, without its name. */
     private static final long GROUP_BYTES = 160;
 
-    /** A row takes at most so many times what one of its keys takes in the index. */
+    /** The tables of {@code du} take at most this many times the size of the key index. */
     private static final long INDEX_COPIES = 12;
 
     private interface Work {
@@ -57,9 +57,9 @@ final class InsightService {
     private final MemberState state;
     private final @Nullable SlowCallRecord slowCalls;
 
-    private final Semaphore scans = new Semaphore(CONCURRENT_MAX);
-    private final Semaphore intervals = new Semaphore(CONCURRENT_MAX);
-    private final Semaphore evaluations = new Semaphore(CONCURRENT_MAX);
+    private final Semaphore duPermits = new Semaphore(CONCURRENT_MAX);
+    private final Semaphore topPermits = new Semaphore(CONCURRENT_MAX);
+    private final Semaphore doctorPermits = new Semaphore(CONCURRENT_MAX);
 
     InsightService(ServiceContext context, @Nullable SlowCallRecord slowCalls) {
         this.slowCalls = slowCalls;
@@ -72,7 +72,7 @@ final class InsightService {
         serve(
                 request,
                 call,
-                scans,
+                duPermits,
                 context.threads().computations(),
                 (asked, levels, _) -> measure(asked, levels));
     }
@@ -84,17 +84,19 @@ final class InsightService {
     private SpaceReport measure(InsightRequest request, PrefixLevels levels)
             throws InterruptedException, RefusedException {
         try (Reservation tables = new Reservation(context.memory(), MemoryBudget.Use.READS)) {
+            // True for a keyspace.
             if (state.policy().chargesBuffers()) {
                 long most = UsageTally.GROUPS_MAX * (GROUP_BYTES + levels.relevantBytes());
                 tables.acquire(Math.min(most, INDEX_COPIES * state.store().indexUsedBytes()));
             }
-            return SpaceReport.of(state.store().usage(levels, request.limit()), true);
+            return SpaceReport.of(
+                    state.store().usage(levels, request.limit()), /* hasHistory= */ true);
         }
     }
 
     /** Observes the calls for an interval, and responds with a {@link TrafficReport}. */
     void top(StringValue request, UnaryCall call) {
-        serve(request, call, intervals, context.threads().background(), this::recordCharged);
+        serve(request, call, topPermits, context.threads().background(), this::recordCharged);
     }
 
     /** Applies the doctor's rules, and responds with {@link MemberFindings}. */
@@ -102,7 +104,7 @@ final class InsightService {
         serve(
                 request,
                 call,
-                evaluations,
+                doctorPermits,
                 context.threads().background(),
                 (asked, _, _) ->
                         RuleEvaluation.of(
@@ -113,7 +115,7 @@ final class InsightService {
     }
 
     private void serve(
-            StringValue message, UnaryCall call, Semaphore turns, Executor executor, Work work) {
+            StringValue message, UnaryCall call, Semaphore permits, Executor executor, Work work) {
 
         InsightRequest request;
         PrefixLevels levels;
@@ -124,14 +126,14 @@ final class InsightService {
             call.fail(Status.INVALID_ARGUMENT.withDescription(firstLine(e)));
             return;
         }
-        if (!turns.tryAcquire()) {
+        if (!permits.tryAcquire()) {
             call.fail(
                     Status.RESOURCE_EXHAUSTED.withDescription(
                             CONCURRENT_MAX
                                     + " such calls are already running on this member; try again later"));
             return;
         }
-        executor.execute(() -> run(request, levels, call, turns, work));
+        executor.execute(() -> run(request, levels, call, permits, work));
     }
 
     private static String firstLine(RuntimeException e) {
@@ -142,7 +144,7 @@ final class InsightService {
             InsightRequest request,
             PrefixLevels levels,
             UnaryCall call,
-            Semaphore turns,
+            Semaphore permits,
             Work work) {
         try {
             Object document;
@@ -155,7 +157,7 @@ final class InsightService {
             } finally {
                 // The permit is released before the response, which the caller may follow with its
                 // next request at once.
-                turns.release();
+                permits.release();
             }
             InsightCalls.respond(call, document);
         } catch (MvccException refused) {
@@ -191,7 +193,8 @@ final class InsightService {
             throws InterruptedException {
         CallObservers observers = context.measurements().observers();
         Clock clock = context.measurements().clock();
-        // The member's own generator is a secure one, which is too slow for every call.
+        // The recorder draws a random number for each call. The member's own generator is a secure
+        // one, which is too slow for that.
         TrafficRecorder recorder =
                 new TrafficRecorder(
                         observers,

@@ -8,7 +8,10 @@ import java.util.Set;
  * What the rules of {@code plinth ctl doctor} know about a member.
  *
  * @param member its ID, in hexadecimal
- * @param peers the names of the other members, by their IDs; empty for one that has never started
+ * @param peers the names of the other members, by their IDs; the name is empty for a member that
+ *     has never started
+ * @param alarms the types of the active alarms, such as {@code NOSPACE}
+ * @param electionSeconds the election timeout
  * @param nowSeconds the Unix time
  */
 public record MemberFacts(

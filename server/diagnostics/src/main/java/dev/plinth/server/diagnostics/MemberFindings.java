@@ -8,9 +8,10 @@ import org.jspecify.annotations.Nullable;
  * The result of {@code plinth ctl doctor} for one member.
  *
  * @param member its ID, in hexadecimal
- * @param findings the worst first
- * @param isReplica whether it is a learner that serves clients, and is meant to stay one
- * @param slowCalls null for etcd, and for releases up to 0.3.0
+ * @param findings the findings, the worst first
+ * @param isReplica whether the member is a learner that serves clients, and is meant to stay one
+ * @param slowCalls the member's report on its slow calls; null for etcd, for a keyspace, and for
+ *     releases up to 0.3.0
  */
 public record MemberFindings(
         String member,

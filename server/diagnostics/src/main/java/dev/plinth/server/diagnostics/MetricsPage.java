@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
  * doctor}. Lines that it does not understand are skipped.
  */
 public final class MetricsPage {
-    /** One line. */
+    /** One line of the page: the labels and the value of one series. */
     record Reading(Map<String, String> labels, double value) {
         String label(String name) {
             return labels.getOrDefault(name, "");
@@ -29,6 +29,7 @@ public final class MetricsPage {
 
     public MetricsPage(String text) {
         text.lines()
+                // No rule reads the gRPC metrics.
                 .filter(line -> !line.startsWith("grpc_"))
                 .map(LINE::matcher)
                 .filter(Matcher::matches)
@@ -70,6 +71,7 @@ public final class MetricsPage {
     /**
      * Estimates a quantile of a histogram, as Prometheus does.
      *
+     * @param share the quantile, such as 0.99
      * @param series chooses one series of the histogram
      * @param countMin with fewer observations, the result is 0
      */
@@ -78,17 +80,21 @@ public final class MetricsPage {
         if (buckets.isEmpty() || buckets.getLast().value() < countMin) {
             return 0;
         }
+        // Buckets are cumulative. The last one, +Inf, has the number of all observations.
         double wanted = share * buckets.getLast().value();
-        double lower = 0;
-        double below = 0;
+        double lowerBound = 0;
+        double countBelow = 0;
         for (Reading bucket : buckets.subList(0, buckets.size() - 1)) {
             double bound = Double.parseDouble(bucket.label("le"));
             if (bucket.value() >= wanted) {
-                return lower + (bound - lower) * (wanted - below) / (bucket.value() - below);
+                return lowerBound
+                        + (bound - lowerBound)
+                                * (wanted - countBelow)
+                                / (bucket.value() - countBelow);
             }
-            lower = bound;
-            below = bucket.value();
+            lowerBound = bound;
+            countBelow = bucket.value();
         }
-        return lower;
+        return lowerBound;
     }
 }

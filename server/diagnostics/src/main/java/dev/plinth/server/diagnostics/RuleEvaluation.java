@@ -40,7 +40,8 @@ public final class RuleEvaluation {
                     WAY_BACK);
 
     /**
-     * The topic of the keyspaces. {@code ctl doctor} asks for more about them than is found here.
+     * The topic of the keyspaces. If a member reports it, {@code ctl doctor} asks for further
+     * details about the keyspaces.
      */
     public static final String KEYSPACES = "keyspaces";
 
@@ -61,7 +62,7 @@ public final class RuleEvaluation {
 
     /** Examines a server that keeps no record of slow calls. */
     public static MemberFindings of(MemberFacts facts) {
-        return of(facts, null);
+        return of(facts, /* slowCalls= */ null);
     }
 
     static MemberFindings of(MemberFacts facts, @Nullable SlowCallReport slowCalls) {
@@ -69,12 +70,12 @@ public final class RuleEvaluation {
         if (slowCalls != null) {
             SlowCallRules.apply(evaluation, slowCalls);
         }
-        evaluation.shortages();
+        evaluation.checkShortages();
         StorageRules.apply(evaluation);
         ClusterRules.apply(evaluation);
-        evaluation.certificates();
-        evaluation.load();
-        evaluation.keyspaces();
+        evaluation.checkCertificates();
+        evaluation.checkLoad();
+        evaluation.checkKeyspaces();
         evaluation.findings.sort(worstFirst());
         return new MemberFindings(
                 facts.member(),
@@ -90,58 +91,67 @@ public final class RuleEvaluation {
                 .thenComparingInt(finding -> TOPICS.indexOf(finding.topic()));
     }
 
-    void found(Severity level, String topic, String text, String remedy) {
+    void addFinding(Severity level, String topic, String text, String remedy) {
         findings.add(Diagnosis.of(level, topic, text, remedy));
     }
 
-    /** Says that a topic is in order, unless something was found. */
-    void otherwise(String topic, String text, double figure) {
+    /**
+     * Adds a finding of level OK, unless the topic already has a finding.
+     *
+     * @param figure the measured value, by which the findings of several members are ordered: the
+     *     larger, the worse
+     */
+    void addOkIfNoFinding(String topic, String text, double figure) {
         if (findings.stream().noneMatch(finding -> finding.topic().equals(topic))) {
             findings.add(Diagnosis.fine(topic, text, figure));
         }
     }
 
-    private void shortages() {
+    /**
+     * Reports each lack of space or memory that makes the member refuse calls without raising an
+     * alarm.
+     */
+    private void checkShortages() {
         for (Obstacle each : Obstacle.values()) {
-            boolean holds =
+            boolean isRefusing =
                     metrics.all("plinth_server_refusing").stream()
                             .anyMatch(series ->
                                     series.value() > 0
                                             && series.label("reason").equals(each.label()));
-            if (holds && each.isShortage()) {
+            if (isRefusing && each.isShortage()) {
                 String topic =
                         switch (each) {
                             case QUOTA -> "quota";
                             case DISK, SNAPSHOT -> "disk";
                             default -> "load";
                         };
-                found(Severity.ERROR, topic, each.text(), each.remedy());
+                addFinding(Severity.ERROR, topic, each.text(), each.remedy());
             }
         }
     }
 
-    private void keyspaces() {
+    private void checkKeyspaces() {
         Map<String, Double> counts = new HashMap<>();
         metrics.all("plinth_keyspace_replicas")
                 .forEach(series -> counts.put(series.label("condition"), series.value()));
         double all = counts.getOrDefault("serving", 0.0) + counts.getOrDefault("down", 0.0);
         double refusing = counts.getOrDefault("refusing", 0.0);
         if (refusing > 0) {
-            found(
+            addFinding(
                     Severity.ERROR,
                     KEYSPACES,
                     Amounts.count(refusing) + " of " + Amounts.count(all) + " refuse calls",
                     "See plinth ctl keyspace status.");
         } else if (all > 0) {
-            otherwise(
+            addOkIfNoFinding(
                     KEYSPACES,
                     Amounts.count(all)
                             + " serve calls; all other findings are about the main store",
-                    0);
+                    /* figure= */ 0);
         }
     }
 
-    private void certificates() {
+    private void checkCertificates() {
         List<Reading> all = metrics.all("plinth_certificate_expiry_days");
         for (Reading certificate : all) {
             double days = certificate.value();
@@ -155,7 +165,7 @@ public final class RuleEvaluation {
                                                         .equals(certificate.label("file"))
                                                 && other.label("subject")
                                                         .equals(certificate.label("subject")));
-                found(
+                addFinding(
                         hasSuccessor ? Severity.NOTE : days < 2 ? Severity.ERROR : Severity.WARNING,
                         "certificates",
                         "%s in %s %s"
@@ -172,18 +182,18 @@ public final class RuleEvaluation {
                 .mapToDouble(Reading::value)
                 .min()
                 .ifPresent(days ->
-                        otherwise(
+                        addOkIfNoFinding(
                                 "certificates",
                                 "the first expires in " + Amounts.seconds(days * 86_400),
-                                -days));
+                                /* figure= */ -days));
     }
 
-    private void load() {
+    private void checkLoad() {
         double behind =
                 metrics.value("etcd_server_proposals_committed_total")
                         - metrics.value("etcd_server_proposals_applied_total");
         if (behind > 1000) {
-            found(
+            addFinding(
                     Severity.WARNING,
                     "load",
                     Amounts.count(behind) + " committed writes wait to be applied",
@@ -192,7 +202,7 @@ public final class RuleEvaluation {
         double storedMax = metrics.value("plinth_memory_stored_limit_bytes");
         double stored = storedMax > 0 ? metrics.value("plinth_memory_stored_bytes") / storedMax : 0;
         if (stored >= 0.8) {
-            found(
+            addFinding(
                     stored >= 0.95 ? Severity.ERROR : Severity.WARNING,
                     "load",
                     "keys and leases take "
@@ -202,7 +212,7 @@ public final class RuleEvaluation {
         }
         double refusals = metrics.value("plinth_memory_refusals");
         if (refusals > 0) {
-            found(
+            addFinding(
                     Severity.NOTE,
                     "load",
                     Amounts.count(refusals)
@@ -211,7 +221,7 @@ public final class RuleEvaluation {
         }
         double filesMax = metrics.value("process_max_fds");
         if (filesMax > 0 && metrics.value("process_open_fds") > 0.8 * filesMax) {
-            found(
+            addFinding(
                     Severity.WARNING,
                     "load",
                     "more than 80 % of the file descriptors are in use",

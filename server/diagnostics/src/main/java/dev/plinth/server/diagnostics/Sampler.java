@@ -20,21 +20,24 @@ final class Sampler {
 
     private static final int SHIFT_MAX = 12;
 
-    /** A pick stands for at most 2 to the power of this many bytes, unless it is larger itself. */
+    /**
+     * The size of a picked call times its weight stays below {@code 2^BYTES_SHIFT} bytes. A call
+     * that is larger than that is always picked, with the weight 1.
+     */
     private static final int BYTES_SHIFT = 18;
 
     private final IntSupplier random;
 
-    /** One call in 2 to the power of this is picked. */
+    /** One call in {@code 2^shift} is picked. */
     private volatile int shift;
 
-    // Guarded by the recorder's lock.
+    // Guarded by the lock of the TrafficRecorder that owns this sampler.
     private int picks;
     private long stepStartNanos;
     private boolean hasSampled;
 
     /**
-     * @param random for any thread
+     * @param random returns random numbers; must be thread-safe
      */
     Sampler(IntSupplier random, long nowNanos) {
         this.random = random;
@@ -42,8 +45,8 @@ final class Sampler {
     }
 
     /**
-     * Decides whether to pick a call of this size. Returns how many calls it then stands for, or 0
-     * to skip it. Any thread, without a lock.
+     * Decides whether to pick a call of this size. Returns its weight, which is the number of calls
+     * that it stands for, or 0 to skip it. Any thread may call this without a lock.
      */
     int weigh(long bytes) {
         int bits = Long.SIZE - Long.numberOfLeadingZeros(bytes);
@@ -51,7 +54,7 @@ final class Sampler {
         return weight == 1 || (random.getAsInt() & (weight - 1)) == 0 ? weight : 0;
     }
 
-    /** Call this for each call that was counted. */
+    /** Adjusts the sampling rate. Call this for each call that was picked and counted. */
     void picked(int weight, long nowNanos) {
         hasSampled |= weight > 1;
         if (++picks < PICKS_PER_STEP) {
@@ -64,6 +67,7 @@ final class Sampler {
         stepStartNanos = nowNanos;
     }
 
+    /** Whether any pick has stood for more than one call, so that the counts are estimates. */
     boolean hasSampled() {
         return hasSampled;
     }

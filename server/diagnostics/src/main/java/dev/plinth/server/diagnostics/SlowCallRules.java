@@ -30,7 +30,7 @@ final class SlowCallRules {
                                 Amounts.seconds(report.p99Millis() / 1000),
                                 Amounts.seconds((double) report.seconds()));
         if (report.p99Millis() >= SLOW_MILLIS && !report.causes().isEmpty()) {
-            evaluation.found(
+            evaluation.addFinding(
                     Severity.NOTE,
                     TOPIC,
                     report.causes().stream()
@@ -40,7 +40,7 @@ final class SlowCallRules {
                     report.causes().getFirst().remedy()
                             + " plinth ctl doctor --slow-calls has the details.");
         }
-        evaluation.otherwise(TOPIC, text, report.p99Millis());
+        evaluation.addOkIfNoFinding(TOPIC, text, report.p99Millis());
     }
 
     private static String describe(Row row) {

@@ -8,13 +8,17 @@ import java.util.List;
 /**
  * The result of {@code plinth ctl du}: how much space the keys take, by prefix.
  *
- * @param history whether the history was measured; etcd's API does not tell it
- * @param prefixes the largest, largest first
- * @param rest all others together
+ * @param history whether the history was measured; false for etcd, whose API does not report its
+ *     size
+ * @param prefixes the prefixes that take the most space, largest first
+ * @param rest the sum of all other prefixes
  */
 public record SpaceReport(
         long revision, boolean history, List<Share> prefixes, Share rest, Share total) {
-    /** A {@link PrefixUsage} with its prefix as {@link SafeText}. */
+    /**
+     * The space that one prefix takes: a {@link PrefixUsage} whose prefix is escaped with {@link
+     * SafeText}.
+     */
     public record Share(
             String prefix, long keys, long liveBytes, long oldRevisions, long historyBytes) {
         static Share of(PrefixUsage usage) {

@@ -25,13 +25,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Counts the calls of one interval by user, address and prefix, for {@code plinth ctl top}. Any
- * thread.
+ * thread may use it.
  *
  * <p>A call costs a random number. Only those that the {@link Sampler} picks cost a lock and three
  * lookups. The tables have a fixed size.
  *
- * <p>A call counts for the first of its keys that is below the prefix: for a range, that is its
- * start. With a prefix, calls without such a key are left out.
+ * <p>A call counts for the first of its keys that begins with the requested prefix: for a range,
+ * that key is its start. If a prefix was requested, calls without such a key are left out.
  */
 public final class TrafficRecorder implements CallObserver {
     private static final byte[] NO_KEY = {};
@@ -54,8 +54,9 @@ public final class TrafficRecorder implements CallObserver {
     /**
      * Begins the interval. The caller adds the recorder to the observers, and removes it.
      *
-     * @param ignoredMethod the call that waits for the interval, whose time would hide all others
-     * @param random for any thread
+     * @param ignoredMethod the gRPC method of {@code top} itself. Its calls last for the whole
+     *     interval, so their time would hide that of all others
+     * @param random returns random numbers; must be thread-safe
      */
     public TrafficRecorder(
             CallObservers observers,
@@ -71,7 +72,7 @@ public final class TrafficRecorder implements CallObserver {
         this.sampler = new Sampler(random, startNanos);
     }
 
-    /** About the most that the three tables take. */
+    /** Estimates the maximum heap that the three tables take. */
     static long heapBytesMax(PrefixLevels levels) {
         return TrafficTable.ROWS_MAX * (3L * ROW_BYTES + NAME_CHARS_MAX + levels.relevantBytes());
     }
@@ -90,13 +91,13 @@ public final class TrafficRecorder implements CallObserver {
         String user = observers.userOf(call);
         TrafficRow load =
                 new TrafficRow(
-                        "",
-                        weight,
-                        call.result().status().isOk() ? 0 : weight,
-                        (long) weight * call.requestBytes(),
-                        weight * call.result().bytes(),
-                        weight * (now - call.startNanos()),
-                        0,
+                        /* name= */ "",
+                        /* calls= */ weight,
+                        /* failed= */ call.result().status().isOk() ? 0 : weight,
+                        /* receivedBytes= */ (long) weight * call.requestBytes(),
+                        /* sentBytes= */ weight * call.result().bytes(),
+                        /* nanos= */ weight * (now - call.startNanos()),
+                        /* watchers= */ 0,
                         weight * call.waitedNanos());
         Origin origin = call.origin();
         synchronized (this) {
@@ -116,7 +117,14 @@ public final class TrafficRecorder implements CallObserver {
                         watcher.origin(),
                         watcher.user(),
                         watcher.key(),
-                        new TrafficRow("", 0, 0, 0, weight * bytes, 0, 0));
+                        new TrafficRow(
+                                /* name= */ "",
+                                /* calls= */ 0,
+                                /* failed= */ 0,
+                                /* receivedBytes= */ 0,
+                                /* sentBytes= */ weight * bytes,
+                                /* nanos= */ 0,
+                                /* watchers= */ 0));
             }
         }
     }
@@ -129,16 +137,20 @@ public final class TrafficRecorder implements CallObserver {
         total = total.plus(load);
         users.add(name.substring(0, Math.min(name.length(), NAME_CHARS_MAX)), load);
         addresses.add(origin.host(), load);
+        // ISO-8859-1 maps each byte to one character, so any key can be a name.
         prefixes.add(new String(levels.groupOf(key), ISO_8859_1), load);
     }
 
-    /** The start of the request's first key below the prefix; empty if it has none. */
+    /**
+     * The request's first key that begins with the prefix, cut to the bytes that decide its row;
+     * empty if there is none.
+     */
     private byte[] keyOf(@Nullable MessageLite request) {
         return switch (request) {
-            case PutRequest put -> covered(put.getKey());
-            case RangeRequest range -> covered(range.getKey());
-            case DeleteRangeRequest delete -> covered(delete.getKey());
-            case WatchCreateRequest watch -> covered(watch.getKey());
+            case PutRequest put -> startIfCovered(put.getKey());
+            case RangeRequest range -> startIfCovered(range.getKey());
+            case DeleteRangeRequest delete -> startIfCovered(delete.getKey());
+            case WatchCreateRequest watch -> startIfCovered(watch.getKey());
             case TxnRequest txn -> keyOfTransaction(txn);
             case null, default -> NO_KEY;
         };
@@ -161,7 +173,7 @@ public final class TrafficRecorder implements CallObserver {
             }
         }
         for (Compare compare : txn.getCompareList()) {
-            byte[] key = covered(compare.getKey());
+            byte[] key = startIfCovered(compare.getKey());
             if (key.length > 0) {
                 return key;
             }
@@ -169,7 +181,7 @@ public final class TrafficRecorder implements CallObserver {
         return NO_KEY;
     }
 
-    private byte[] covered(ByteString key) {
+    private byte[] startIfCovered(ByteString key) {
         byte[] start = key.substring(0, Math.min(key.size(), levels.relevantBytes())).toByteArray();
         return levels.covers(start) ? start : NO_KEY;
     }
@@ -177,15 +189,25 @@ public final class TrafficRecorder implements CallObserver {
     /**
      * Ends the interval, and counts the watchers. Remove the recorder from the observers first.
      *
-     * @param limit how many rows to report by each measure
+     * @param limit how many of the largest rows to report for each measure: calls, bytes in each
+     *     direction, time and watchers
      */
     public TrafficReport finish(String member, int limit) {
         double seconds = (clock.monotonicNanos() - startNanos) / 1e9;
-        TrafficRow one = new TrafficRow("", 0, 0, 0, 0, 0, 1);
-        // One at a time, so that a call that is still being counted does not wait for all of them.
+        TrafficRow oneWatcher =
+                new TrafficRow(
+                        /* name= */ "",
+                        /* calls= */ 0,
+                        /* failed= */ 0,
+                        /* receivedBytes= */ 0,
+                        /* sentBytes= */ 0,
+                        /* nanos= */ 0,
+                        /* watchers= */ 1);
+        // Lock for one watcher at a time, so that a call that is still being counted does not wait
+        // for all of them.
         observers.forEachWatcher(watcher -> {
             synchronized (this) {
-                add(watcher.origin(), watcher.user(), watcher.key(), one);
+                add(watcher.origin(), watcher.user(), watcher.key(), oneWatcher);
             }
         });
         synchronized (this) {

@@ -12,7 +12,8 @@ import java.util.stream.Stream;
  * @param members the IDs of the members that were measured, in hexadecimal
  * @param seconds length of the interval
  * @param sampled whether the figures are estimates from a sample of the calls
- * @param users by the user or, without one, by the name in the certificate
+ * @param users the load by user name or, for calls without a user, by the name in the client's
+ *     certificate
  */
 public record TrafficReport(
         List<String> members,

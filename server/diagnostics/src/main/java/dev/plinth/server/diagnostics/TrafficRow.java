@@ -5,7 +5,8 @@ import java.util.Comparator;
 /**
  * One row of {@code plinth ctl top}: the load of one user, address or prefix during an interval.
  *
- * @param name as {@link dev.plinth.server.observability.SafeText}; empty for calls that have none
+ * @param name the user, address or prefix, escaped with {@link
+ *     dev.plinth.server.observability.SafeText}; empty for calls that have none
  * @param calls calls that have ended, including the failed ones
  * @param failed calls that were refused or have failed
  * @param sentBytes size of the responses and of the events for watchers
@@ -22,7 +23,7 @@ public record TrafficRow(
         long nanos,
         long watchers,
         long waitedNanos) {
-    /** A load that never waited. */
+    /** Creates a row for calls that never waited. */
     public TrafficRow(
             String name,
             long calls,
@@ -31,7 +32,7 @@ public record TrafficRow(
             long sentBytes,
             long nanos,
             long watchers) {
-        this(name, calls, failed, receivedBytes, sentBytes, nanos, watchers, 0);
+        this(name, calls, failed, receivedBytes, sentBytes, nanos, watchers, /* waitedNanos= */ 0);
     }
 
     /** No load at all. */

@@ -49,11 +49,14 @@ final class TrafficTable {
         for (ToLongFunction<TrafficRow> measure : MEASURES) {
             // Sorting only numbers is quick enough for a thread that serves clients.
             long[] figures = rows.values().stream().mapToLong(measure).sorted().toArray();
-            long least = figures.length > count ? Math.max(1, figures[figures.length - count]) : 1;
-            long ties = count - Arrays.stream(figures).filter(figure -> figure > least).count();
+            // The count-th largest figure, but at least 1, so that a figure of 0 never qualifies.
+            long threshold =
+                    figures.length > count ? Math.max(1, figures[figures.length - count]) : 1;
+            // How many rows with exactly that figure still fit.
+            long ties = count - Arrays.stream(figures).filter(figure -> figure > threshold).count();
             for (Map.Entry<String, TrafficRow> row : rows.entrySet()) {
                 long figure = measure.applyAsLong(row.getValue());
-                if (figure > least || (figure == least && ties-- > 0)) {
+                if (figure > threshold || (figure == threshold && ties-- > 0)) {
                     names.add(row.getKey());
                 }
             }

@@ -4,7 +4,7 @@
  *
  * <p>A {@link TrafficRecorder} observes the calls of one interval; between intervals, nothing is
  * counted. {@link RuleEvaluation} applies the doctor's rules. They read metrics in their text form,
- * so they also work from outside, on etcd.
+ * so a tool can also apply them to the metrics of an etcd member.
  */
 @NullMarked
 package dev.plinth.server.diagnostics;

@@ -14,7 +14,8 @@ import java.util.List;
  *
  * @param olderMembers describes each member that must be upgraded before the access policy takes
  *     effect
- * @param verifiesCertificates whether this member could tell clients apart by their names
+ * @param verifiesCertificates whether this member verifies client certificates, and so could tell
+ *     clients apart by their names
  */
 record AccessFindings(Catalog catalog, List<String> olderMembers, boolean verifiesCertificates) {
     private static final String RISK =
@@ -29,8 +30,9 @@ record AccessFindings(Catalog catalog, List<String> olderMembers, boolean verifi
     }
 
     /**
-     * Warns if the main store is open to all clients although client names are or were in use.
-     * Release 0.4.0 opened it when the last client name of a keyspace was removed.
+     * Warns if the main store is open to all clients although client names are or were in use. A
+     * client name is the common name in a certificate. Release 0.4.0 opened the main store when the
+     * last client name of a keyspace was removed.
      */
     private void addMain(List<Diagnosis> findings) {
         List<String> listed = catalog.main().clientNames();

@@ -26,22 +26,22 @@ final class AccessGains {
     private static final int NAMES_MAX = 20;
 
     /**
-     * The client name of a stranger. No list can contain the empty name, so it stands for all
-     * clients that the catalog does not know.
+     * The client name that stands for all <i>strangers</i>: the clients that the catalog does not
+     * know. It is empty, because no list can contain the empty name.
      */
     private static final String STRANGER = "";
 
     private final RoutingRules before;
     private final RoutingRules after;
 
-    /** The clients that the two catalogs treat differently from a stranger. */
+    /** All client names that either catalog mentions. */
     private final Set<String> known = new TreeSet<>();
 
     private final List<String> sentences = new ArrayList<>();
 
     private AccessGains(Catalog earlier, Catalog later) {
-        before = new RoutingRules(earlier, List.of());
-        after = new RoutingRules(later, List.of());
+        before = new RoutingRules(earlier, /* memberUrls= */ List.of());
+        after = new RoutingRules(later, /* memberUrls= */ List.of());
         for (Catalog catalog : List.of(earlier, later)) {
             known.addAll(catalog.main().clientNames());
             known.addAll(catalog.retired().clientNames());
@@ -52,10 +52,11 @@ final class AccessGains {
     /** Returns a sentence for the operator about each gain of access. */
     static List<String> between(Catalog earlier, Catalog later) {
         AccessGains gains = new AccessGains(earlier, later);
-        gains.ofMain();
+        gains.addForMain();
         for (Keyspace keyspace : later.keyspaces()) {
+            // Skip deleted keyspaces, and the new one of a restore in progress.
             if (keyspace.equals(later.byName(keyspace.name()))) {
-                gains.ofKeyspace(earlier, keyspace);
+                gains.addForKeyspace(earlier, keyspace);
             }
         }
         if (later.policy().olderMembers() == AccessPolicy.OlderMembers.ALLOWED
@@ -68,16 +69,22 @@ final class AccessGains {
         return List.copyOf(gains.sentences);
     }
 
-    private void ofMain() {
+    private void addForMain() {
         addSentences(
                 "the main store", known, name -> isInMain(after, name) && !isInMain(before, name));
     }
 
     private static boolean isInMain(RoutingRules rules, String clientName) {
-        return rules.choose(new ClientInfo(0, "", clientName, false)).equals(RoutingDecision.MAIN);
+        return rules.choose(
+                        new ClientInfo(
+                                /* port= */ 0,
+                                /* serverName= */ "",
+                                clientName,
+                                /* isPlainSocket= */ false))
+                .equals(RoutingDecision.MAIN);
     }
 
-    private void ofKeyspace(Catalog earlier, Keyspace keyspace) {
+    private void addForKeyspace(Catalog earlier, Keyspace keyspace) {
         Keyspace former = earlier.byName(keyspace.name());
         List<String> listed = keyspace.address().clientNames();
         addSentences(

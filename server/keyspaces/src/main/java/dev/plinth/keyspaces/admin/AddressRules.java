@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  * block other changes.
  *
  * @param memberHosts the server names that always lead to the main store
- * @param certificate the names in the certificate of the client ports; null if clients do not
- *     verify it
+ * @param certificate the names in the certificate of the client ports; null if the operator has not
+ *     given a certificate, so that clients do not verify it
  */
 record AddressRules(
         Catalog catalog,
@@ -36,6 +36,10 @@ record AddressRules(
                 && address.clientNames().contains(clientName);
     }
 
+    /**
+     * Checks the change of the named keyspace's address. {@code before} is {@link Address#NONE} for
+     * a keyspace that is new or comes back.
+     */
     void checkKeyspace(String keyspace, Address before, Address after) throws RefusedException {
         checkWithOthers(keyspace, after);
         require(
@@ -106,7 +110,10 @@ record AddressRules(
         }
     }
 
-    /** Refuses new names that the member's TLS settings do not let it see. */
+    /**
+     * Refuses new server names if the member has no TLS, and new client names if it asks for no
+     * certificates.
+     */
     private void checkTls(Address before, Address after) throws RefusedException {
         require(
                 listeners.hasTls() || added(before.serverNames(), after.serverNames()).isEmpty(),

@@ -50,7 +50,10 @@ record Certificates(ServerConfig config) {
         }
     }
 
-    /** Returns the doctor's findings if tenants could use the peer port, which checks no user. */
+    /**
+     * Returns a finding for {@code plinth ctl doctor} if tenants, the clients of keyspaces, could
+     * use the peer port. That port needs no login.
+     */
     List<Diagnosis> ofPeerPort(List<KeyspaceEntry> keyspaces) {
         TlsSettings peers = config.peers().tls();
         TlsSettings clients = config.clients().tls();
@@ -64,14 +67,16 @@ record Certificates(ServerConfig config) {
                     "Keep tenants off its network, or use https:// with --peer-trusted-ca-file.");
         }
         try {
-            boolean namesTenant =
+            boolean allowsTenantName =
                     keyspaces.stream()
                             .flatMap(keyspace -> keyspace.address().clientNames().stream())
                             .anyMatch(peers.allowedNames()::contains);
-            boolean isOpen =
-                    peers.allowedNames().isEmpty() ? peers.allowedHosts().isEmpty() : namesTenant;
+            boolean namesLetTenantsIn =
+                    peers.allowedNames().isEmpty()
+                            ? peers.allowedHosts().isEmpty()
+                            : allowsTenantName;
             return clients.demandsCertificate()
-                            && isOpen
+                            && namesLetTenantsIn
                             && peersTrustClientCa(peers.authorities(), clients.authorities())
                     ? finding(
                             Severity.WARNING,

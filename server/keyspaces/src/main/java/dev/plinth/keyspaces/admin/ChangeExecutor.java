@@ -32,8 +32,9 @@ import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks one {@link ChangeRequest} of an operator against the rules of this package, and carries it
- * out. It blocks its thread.
+ * Checks one {@link ChangeRequest} of an operator, and carries it out. The checks are {@link
+ * AddressRules}, {@link LockoutRules}, {@link OpeningRules} and {@link TenantRules}. The methods
+ * block.
  */
 final class ChangeExecutor {
     private final KeyspaceAdmin.Parts parts;
@@ -41,6 +42,8 @@ final class ChangeExecutor {
     private final Transfers transfers;
     private final ChangeRequest change;
     private final Origin caller;
+
+    /** The catalog as it was before the change. */
     private final Catalog catalog;
 
     ChangeExecutor(
@@ -67,7 +70,8 @@ final class ChangeExecutor {
         if (content != null) {
             transfers.requireRoom(content.bytes());
         }
-        return Outcome.unchanged(MemberIds.text(parts.local().memberId()), access, null);
+        return Outcome.unchanged(
+                MemberIds.text(parts.local().memberId()), access, /* keyspace= */ null);
     }
 
     /**
@@ -82,10 +86,11 @@ final class ChangeExecutor {
             throw RefusedException.unmapped(access.complaint());
         }
         if (!access.added().equals(Address.NONE)) {
-            // List the caller's names first, so that a crash between the two steps does not lock
-            // the caller out. This step alone shuts nobody out.
+            // The main store must list the caller's names to keep admitting it. Add them first, so
+            // that a crash between the two steps does not lock the caller out. This step alone
+            // shuts nobody out.
             Address main = MainAccess.union(catalog.main(), access.added());
-            await(parts.control().update(Catalog.MAIN, catalog.main(), main, 0));
+            await(parts.control().update(Catalog.MAIN, catalog.main(), main, /* quotaBytes= */ 0));
         }
         return apply(access, snapshot);
     }
@@ -96,7 +101,7 @@ final class ChangeExecutor {
      * @throws RefusedException if a rule forbids the change
      */
     private MainAccess examine() throws RefusedException, IOException {
-        if (isOfMain()) {
+        if (changesMainStore()) {
             if (change.action() != ChangeRequest.Action.UPDATE) {
                 throw RefusedException.unmapped(
                         "main is the cluster's own store; only keyspace update works on it");
@@ -119,7 +124,7 @@ final class ChangeExecutor {
                 Keyspace deleted = deletedKeyspace();
                 requireReplicas(deleted);
                 requireMemory();
-                yield examineAddress(deleted, Address.NONE, deleted.address());
+                yield examineAddress(deleted, /* before= */ Address.NONE, deleted.address());
             }
             case RESTORE -> {
                 examineRestore(liveKeyspace());
@@ -137,7 +142,7 @@ final class ChangeExecutor {
     }
 
     private MainAccess examineCreation() throws RefusedException, IOException {
-        if (entries().stream().anyMatch(entry -> !entry.isDeleted())) {
+        if (entriesWithName().stream().anyMatch(entry -> !entry.isDeleted())) {
             throw RefusedException.unmapped("keyspace " + change.keyspace() + " exists already");
         }
         requireMemory();
@@ -146,14 +151,14 @@ final class ChangeExecutor {
         Keyspace planned =
                 new Keyspace(
                         change.keyspace(),
-                        0,
+                        /* clusterId= */ 0,
                         Keyspace.State.ACTIVE,
                         settings.address(),
                         settings.quotaBytes(),
-                        parts.local().memberId(),
-                        Map.of(),
-                        0);
-        return examineAddress(planned, Address.NONE, settings.address());
+                        /* founderId= */ parts.local().memberId(),
+                        /* assignments= */ Map.of(),
+                        /* keepUntilMillis= */ 0);
+        return examineAddress(planned, /* before= */ Address.NONE, settings.address());
     }
 
     private MainAccess examineAddress(Keyspace keyspace, Address before, Address after)
@@ -171,7 +176,7 @@ final class ChangeExecutor {
                         keyspace.quotaBytes(),
                         keyspace.founderId(),
                         keyspace.assignments(),
-                        0);
+                        /* keepUntilMillis= */ 0);
         tenantRules().checkKeyspace(changed);
         return lockoutRules().ofKeyspace(changed);
     }
@@ -190,7 +195,10 @@ final class ChangeExecutor {
         }
     }
 
-    /** Refuses to undelete a keyspace without replicas, because it would never run. */
+    /**
+     * Refuses to undelete an orphan, which has had no replicas since a restore of the main store,
+     * and so would never run.
+     */
     private void requireReplicas(Keyspace deleted) throws RefusedException {
         if (!deleted.isOrphan()) {
             return;
@@ -216,7 +224,8 @@ final class ChangeExecutor {
         StringBuilder flags =
                 new StringBuilder(address.port() == 0 ? "" : " --port " + address.port());
         address.serverNames().forEach(name -> flags.append(" --server-name ").append(name));
-        // The flag takes a list in CSV, which the shell must not change.
+        // The flag takes a list in CSV. So an unusual name is quoted twice: for CSV, and for the
+        // shell.
         address.clientNames()
                 .forEach(name ->
                         flags.append(" --client-name ")
@@ -263,19 +272,24 @@ final class ChangeExecutor {
                 Address address = settings().address();
                 long quota = settings().quotaBytes();
                 yield awaitOutcome(
-                        access, await(control.create(name, address, quota, snapshot)), null);
+                        access,
+                        await(control.create(name, address, quota, snapshot)),
+                        /* former= */ null);
             }
             case UPDATE -> {
                 update(settings());
-                yield awaitOutcome(access, isOfMain() ? null : afterChange(liveKeyspace()), null);
+                yield awaitOutcome(
+                        access,
+                        changesMainStore() ? null : afterChange(liveKeyspace()),
+                        /* former= */ null);
             }
             case DELETE -> {
                 await(control.delete(keyspaceToDelete().clusterId(), change.keepMillis()));
-                yield awaitOutcome(access, null, afterChange(keyspaceToDelete()));
+                yield awaitOutcome(access, /* keyspace= */ null, afterChange(keyspaceToDelete()));
             }
             case UNDELETE -> {
                 await(control.undelete(deletedKeyspace().clusterId()));
-                yield awaitOutcome(access, afterChange(deletedKeyspace()), null);
+                yield awaitOutcome(access, afterChange(deletedKeyspace()), /* former= */ null);
             }
             case RESTORE -> {
                 if (snapshot == null) {
@@ -286,11 +300,11 @@ final class ChangeExecutor {
             }
             case REPAIR -> {
                 await(control.repair(liveKeyspace().clusterId()));
-                yield awaitOutcome(access, afterChange(liveKeyspace()), null);
+                yield awaitOutcome(access, afterChange(liveKeyspace()), /* former= */ null);
             }
             case DISARM -> {
                 disarm(Lookup.replica(parts.local(), name).services().state());
-                yield awaitOutcome(access, afterChange(liveKeyspace()), null);
+                yield awaitOutcome(access, afterChange(liveKeyspace()), /* former= */ null);
             }
         };
     }
@@ -299,15 +313,18 @@ final class ChangeExecutor {
      * Changes the address, the quota and the access policy. Restrictions come last, so that no step
      * in between shuts out a client that is to stay.
      */
-    private void update(ChangeRequest.Settings to) throws RefusedException, InterruptedException {
+    private void update(ChangeRequest.Settings wanted)
+            throws RefusedException, InterruptedException {
         KeyspaceControl control = parts.control();
-        List<AccessPolicy.Decision> decisions = isOfMain() ? to.decisions() : List.of();
+        List<AccessPolicy.Decision> decisions = changesMainStore() ? wanted.decisions() : List.of();
         for (AccessPolicy.Decision decision : decisions) {
             if (!decision.restricts()) {
                 await(control.decide(decision));
             }
         }
-        await(control.update(change.keyspace(), to.before(), to.address(), to.quotaBytes()));
+        await(
+                control.update(
+                        change.keyspace(), wanted.before(), wanted.address(), wanted.quotaBytes()));
         for (AccessPolicy.Decision decision : decisions) {
             if (decision.restricts()) {
                 await(control.decide(decision));
@@ -315,7 +332,10 @@ final class ChangeExecutor {
         }
     }
 
-    /** Proposes what a client's {@code alarm disarm} does, but needs no user of the keyspace. */
+    /**
+     * Ends all alarms of a keyspace, as {@code alarm disarm} does, but without logging in as one of
+     * its users.
+     */
     private static void disarm(MemberState state) throws RefusedException, InterruptedException {
         InternalProposer proposals = new InternalProposer(state.member());
         await(proposals.afterBarrier());
@@ -349,7 +369,7 @@ final class ChangeExecutor {
                 former == null
                         ? null
                         : parts.files().get().directory(former).toAbsolutePath().toString(),
-                change.action() == ChangeRequest.Action.UNDELETE
+                /* isStarting= */ change.action() == ChangeRequest.Action.UNDELETE
                         && keyspace != null
                         && keyspace.state() != Keyspace.State.DELETED
                         && !parts.local().serves(keyspace.clusterId()),
@@ -365,7 +385,7 @@ final class ChangeExecutor {
         }
     }
 
-    private boolean isOfMain() {
+    private boolean changesMainStore() {
         return change.keyspace().equals(Catalog.MAIN);
     }
 
@@ -378,21 +398,21 @@ final class ChangeExecutor {
         return settings;
     }
 
-    private List<KeyspaceEntry> entries() {
+    private List<KeyspaceEntry> entriesWithName() {
         return Lookup.entries(catalog, change.keyspace());
     }
 
     /** The keyspace that has the requested name, as it was before the change. */
     private Keyspace liveKeyspace() throws RefusedException {
-        return beforeChange(Lookup.live(entries(), change.keyspace(), change.id()));
+        return beforeChange(Lookup.live(entriesWithName(), change.keyspace(), change.id()));
     }
 
     private Keyspace keyspaceToDelete() throws RefusedException {
-        return beforeChange(Lookup.toDelete(entries(), change.keyspace(), change.id()));
+        return beforeChange(Lookup.toDelete(entriesWithName(), change.keyspace(), change.id()));
     }
 
     private Keyspace deletedKeyspace() throws RefusedException {
-        return beforeChange(Lookup.deleted(entries(), change.keyspace(), change.id()));
+        return beforeChange(Lookup.deleted(entriesWithName(), change.keyspace(), change.id()));
     }
 
     private Keyspace beforeChange(KeyspaceEntry entry) {

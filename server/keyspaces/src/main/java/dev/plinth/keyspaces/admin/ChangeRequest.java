@@ -8,11 +8,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An operator's request to change a keyspace, as {@code plinth ctl keyspace} sends it. Each action
- * ignores the fields that it does not need.
+ * ignores the fields that it does not need. It is sent as JSON, so the constructors replace the
+ * nulls of missing fields.
  *
  * @param keyspace its name; {@code main} can only be updated
  * @param id its cluster ID, in hexadecimal; empty for the keyspace that has this name now
- * @param settings for a creation or an update
+ * @param settings the new settings, for a creation or an update
  * @param keepMillis how long the files stay after a deletion or a restore
  * @param content the snapshot to create or restore it from
  * @param ownServerNames the TLS server names with which the caller connects. An empty name stands
@@ -29,7 +30,10 @@ public record ChangeRequest(
         @Nullable Content content,
         List<String> ownServerNames,
         boolean force) {
-    /** What to do. A repair concerns the member that gets the call. */
+    /**
+     * What to do. {@code REPAIR} replaces the replica on the member that gets the call, and {@code
+     * DISARM} ends the keyspace's alarms.
+     */
     public enum Action {
         CREATE,
         UPDATE,
@@ -41,11 +45,11 @@ public record ChangeRequest(
     }
 
     /**
-     * New settings.
+     * The settings that a store is to have.
      *
-     * @param before an update fails unless this is still the address
-     * @param decisions for an update; a keyspace only takes {@code ADMIT_ALL}, which allows it to
-     *     lose its last client name
+     * @param before the address that the operator has seen. An update fails if it has changed since
+     * @param decisions the changes of the access policy in an update of the main store. For a
+     *     keyspace, only {@code ADMIT_ALL} has an effect: it allows removing the last client name
      */
     public record Settings(
             Address before,
@@ -64,7 +68,7 @@ public record ChangeRequest(
     }
 
     /**
-     * A snapshot.
+     * The snapshot from which a keyspace is created or restored.
      *
      * @param upload the ID of its {@link Transfer}; a check does not need one
      * @param revision its revision, which a restore compares with that of the live keyspace

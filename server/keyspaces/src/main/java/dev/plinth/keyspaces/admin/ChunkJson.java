@@ -15,7 +15,10 @@ import java.util.Base64;
 public record ChunkJson(StringValue document, String base64) {
     private static final String FIELD = "\"data\":\"";
 
-    /** Takes the data out of a document. Data with escapes stays there, for Gson. */
+    /**
+     * Splits a document. If it has no field {@code data}, or that contains JSON escapes, the
+     * document stays whole for Gson to parse, and {@code base64} is empty.
+     */
     static ChunkJson cut(StringValue message) {
         String text = message.getValue();
         int field = text.indexOf(FIELD);

@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** What {@link KeyspaceService} needs to know about this member's client ports. Any thread. */
+/**
+ * What {@link KeyspaceService} needs to know about this member's client ports. Any thread may use
+ * it.
+ */
 public interface ClientListeners {
     /**
      * The TLS server name that a client has asked for, and the name in its certificate. A name that
@@ -24,7 +27,10 @@ public interface ClientListeners {
     /** Why a keyspace's port is not open; null if it is. */
     @Nullable String portTrouble(int port);
 
-    /** Whether a keyspace has reached its limit of connections on this member. */
+    /**
+     * Whether a keyspace has reached its limit of connections on this member. The default is for
+     * tests, and {@link MemberListeners} overrides it.
+     */
     default boolean isFull(long clusterId) {
         return false;
     }

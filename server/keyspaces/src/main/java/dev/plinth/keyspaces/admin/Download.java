@@ -28,7 +28,10 @@ final class Download implements Transfers.Open {
      */
     private static final long CHECK_MILLIS = 100;
 
-    /** The empty piece that tells the reader of a failure. {@link #failure} has the reason. */
+    /**
+     * An empty piece in the queue, which tells {@link #read} that the download has failed. {@link
+     * #failure} has the reason.
+     */
     private static final byte[] FAILED = {};
 
     private final BlockingQueue<byte[]> pieces = new ArrayBlockingQueue<>(1);
@@ -47,7 +50,7 @@ final class Download implements Transfers.Open {
         this.pieceBytes = pieceBytes;
     }
 
-    /** Returns when the snapshot is taken. */
+    /** Starts a download on one of {@code threads}, and waits until its snapshot is taken. */
     static Download start(
             Supplier<BackendSnapshot> source,
             BooleanSupplier isRunning,
@@ -101,7 +104,7 @@ final class Download implements Transfers.Open {
         try {
             byte[] piece = pieces.take();
             if (piece.length == 0) {
-                pieces.add(FAILED);
+                pieces.add(FAILED); // so that later reads fail too
                 throw new IOException(failure);
             }
             takenBytes += piece.length;

@@ -22,14 +22,17 @@ import org.jspecify.annotations.Nullable;
 
 /** Adds the {@link KeyspaceCalls} to the main store's API. The first call creates the service. */
 public final class KeyspaceAdmin implements AutoCloseable {
+    /** The name of the folder in the data directory that has the keyspaces' files. */
     static final String KEYSPACES = "keyspaces";
 
     /**
      * The parts of the member that the service uses. {@code plinth ctl doctor} calls the service
      * also in clusters without keyspaces, so getting these parts should start no thread.
      *
-     * @param files is only asked for if keyspaces have files
-     * @param memoryObstacle why the memory is not enough for so many keyspaces; null if it is
+     * @param files returns the replicas and their files, which may start the keyspaces. So it is
+     *     only called if keyspaces have files
+     * @param memoryObstacle takes a number of keyspaces, and returns why the member's memory is not
+     *     enough for them; null if it is enough
      */
     public record Parts(
             KeyspaceControl control,
@@ -46,7 +49,7 @@ public final class KeyspaceAdmin implements AutoCloseable {
 
     /**
      * @param main the main store's services
-     * @param parts is asked once, by the first call
+     * @param parts is called once, when the first request arrives
      */
     public KeyspaceAdmin(
             ServerConfig config, Disk disk, ServiceContext main, Supplier<Parts> parts) {
@@ -56,6 +59,7 @@ public final class KeyspaceAdmin implements AutoCloseable {
         this.parts = parts;
     }
 
+    /** Returns the folder for uploaded snapshots. */
     static Path uploads(Path dataDir) {
         return dataDir.resolve(KEYSPACES).resolve(".uploads");
     }

@@ -11,7 +11,7 @@ import io.grpc.MethodDescriptor;
  * The methods of the service {@code plinth.Keyspaces}. They take and return JSON documents, like
  * the {@link InsightCalls}. Only the main store serves them, and only to its root.
  *
- * <p>They are few, because each method adds twenty series to the metrics of every cluster.
+ * <p>There are few methods, because each method adds twenty series to the metrics of every cluster.
  */
 public final class KeyspaceCalls {
     public static final String SERVICE = "plinth.Keyspaces";
@@ -24,7 +24,7 @@ public final class KeyspaceCalls {
             "the main store has no quorum, so no keyspace can be changed";
 
     /**
-     * A text that is part of each error for a snapshot that does not fit on the disk, so that a
+     * Words that the error for a snapshot that does not fit on the disk always contains, so that a
      * caller can recognize this error.
      */
     public static final String NO_ROOM = "must stay free";
@@ -42,8 +42,8 @@ public final class KeyspaceCalls {
     public static final MethodDescriptor<StringValue, StringValue> TRANSFER = method("Transfer");
 
     /**
-     * Takes a {@link Named} keyspace, and streams its snapshot as {@link SnapshotStream#sendOf}
-     * says.
+     * Takes a {@link Named} keyspace, and streams its snapshot. {@link SnapshotStream#sendOf}
+     * describes the responses.
      */
     public static final MethodDescriptor<StringValue, SnapshotResponse> SNAPSHOT =
             MaintenanceGrpc.getSnapshotMethod().toBuilder(
@@ -57,10 +57,11 @@ public final class KeyspaceCalls {
     public static final MethodDescriptor<StringValue, StringValue> FORWARD = method("Forward");
 
     /**
-     * One of the {@link InsightCalls}, for this member's replica of a keyspace.
+     * One of the {@link InsightCalls}, such as {@code du} or {@code doctor}, for this member's
+     * replica of a keyspace.
      *
      * @param action the method's name, without the service
-     * @param request its document
+     * @param request the call's request, in JSON
      */
     public record Forwarded(String keyspace, String action, String request) {}
 
@@ -69,6 +70,9 @@ public final class KeyspaceCalls {
 
     private KeyspaceCalls() {}
 
+    /**
+     * Describes a unary method with JSON documents, by copying one such method under a new name.
+     */
     private static MethodDescriptor<StringValue, StringValue> method(String name) {
         return InsightCalls.DU.toBuilder()
                 .setFullMethodName(MethodDescriptor.generateFullMethodName(SERVICE, name))

@@ -63,7 +63,7 @@ record KeyspaceFindings(
     /**
      * Returns the findings about these keyspaces, their files and the peer port.
      *
-     * @param replicas one for each entry, in the same order
+     * @param replicas this member's replica of each keyspace in {@code entries}, in the same order
      */
     List<Diagnosis> of(Catalog catalog, List<KeyspaceEntry> entries, List<ReplicaReport> replicas) {
         Map<Kind, List<String>> names = new EnumMap<>(Kind.class);
@@ -85,7 +85,7 @@ record KeyspaceFindings(
                 findings.add(
                         Diagnosis.of(
                                 kind.level, TOPIC, kind.text + ": " + some(all), kind.remedy)));
-        addFiles(catalog, findings);
+        addFileFindings(catalog, findings);
         if (!entries.isEmpty()) {
             findings.addAll(certificates.ofPeerPort(entries));
             if (names.isEmpty()) {
@@ -122,7 +122,7 @@ record KeyspaceFindings(
         return kinds;
     }
 
-    private void addFiles(Catalog catalog, List<Diagnosis> findings) {
+    private void addFileFindings(Catalog catalog, List<Diagnosis> findings) {
         try {
             findings.addAll(keptFiles.findings(catalog));
             List<String> stray = strayFiles.ids();

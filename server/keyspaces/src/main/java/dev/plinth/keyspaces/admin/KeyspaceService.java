@@ -123,7 +123,8 @@ final class KeyspaceService implements AutoCloseable {
         try {
             return InsightCalls.decode(request, type);
         } catch (RuntimeException e) {
-            // For a record that rejects its fields, Gson's own message quotes all of them.
+            // Prefer the cause's message: if a record rejects its fields, Gson's own message quotes
+            // all of them.
             Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
             String reason = Objects.requireNonNullElse(cause.getMessage(), "a field is missing");
             throw Status.INVALID_ARGUMENT
@@ -134,7 +135,10 @@ final class KeyspaceService implements AutoCloseable {
         }
     }
 
-    /** First waits for a read barrier, because the rules need the current catalog. */
+    /**
+     * Creates the executor for a change. It first does a linearizable read of the main store,
+     * because the rules need the current catalog.
+     */
     private ChangeExecutor executorFor(ChangeRequest change, UnaryCall call)
             throws InterruptedException {
         if (!ReportBuilder.await(ReportBuilder.read(main.state().member()), QUORUM_NANOS)) {
@@ -146,6 +150,7 @@ final class KeyspaceService implements AutoCloseable {
 
     private Object transfer(ChunkJson request) throws RefusedException, IOException {
         Transfer step = decode(request.document(), Transfer.class);
+        // ChunkJson has cut the data out of the document, unless it contains escapes.
         String data = request.base64().isEmpty() ? step.data() : request.base64();
         return switch (step.action()) {
             case UPLOAD -> transfers.beginUpload(step.bytes());
@@ -154,7 +159,8 @@ final class KeyspaceService implements AutoCloseable {
             case READ_PIECE -> transfers.read(step.id(), step.bytes());
             case CANCEL -> {
                 transfers.end(step.id());
-                yield new Transfer.Progress(step.id(), 0, 0, "");
+                yield new Transfer.Progress(
+                        step.id(), /* totalBytes= */ 0, /* pieceBytes= */ 0, /* data= */ "");
             }
         };
     }
@@ -162,7 +168,7 @@ final class KeyspaceService implements AutoCloseable {
     private Transfer.Progress download(Replica replica) throws RefusedException, IOException {
         return transfers.beginDownload(
                 () -> replica.services().state().backend().get().snapshot(),
-                () -> replica.equals(parts.local().replica(replica.clusterId())),
+                /* isRunning= */ () -> replica.equals(parts.local().replica(replica.clusterId())),
                 main.threads().background());
     }
 

@@ -49,7 +49,8 @@ record LockoutRules(
                                 .map(name -> new ClientListeners.Names(name, caller.certificate()))
                                 .toList(),
                         next);
-        // Only an operator may decide that a tenant's certificate opens the main store.
+        // Do not add the caller's client name if a keyspace lists it. A tenant's certificate must
+        // open the main store only by an explicit command.
         boolean addsClient =
                 !address.clientNames().isEmpty()
                         && next.keyspaces().stream()
@@ -62,7 +63,8 @@ record LockoutRules(
                         /* port= */ 0,
                         address.serverNames().isEmpty() ? List.of() : callerNames.serverNames(),
                         addsClient ? callerNames.clientNames() : List.of());
-        return assessOrRefuse(next.withMain(MainAccess.union(now.main(), added)), added, false);
+        return assessOrRefuse(
+                next.withMain(MainAccess.union(now.main(), added)), added, /* isOfMain= */ false);
     }
 
     /**
@@ -71,7 +73,7 @@ record LockoutRules(
      * @throws RefusedException if the caller would be locked out
      */
     MainAccess ofMain(Catalog next) throws RefusedException {
-        return assessOrRefuse(next, Address.NONE, true);
+        return assessOrRefuse(next, /* added= */ Address.NONE, /* isOfMain= */ true);
     }
 
     private MainAccess assessOrRefuse(Catalog next, Address added, boolean isOfMain)
@@ -124,7 +126,7 @@ record LockoutRules(
      * result's port is 0, which means none.
      */
     private Address namesToList(List<ClientListeners.Names> clients, Catalog next) {
-        List<Address> tenants =
+        List<Address> keyspaceAddresses =
                 next.keyspaces().stream()
                         .filter(keyspace -> keyspace.state() != Keyspace.State.DELETED)
                         .map(Keyspace::address)
@@ -134,11 +136,13 @@ record LockoutRules(
                 unlisted(clients.stream().map(ClientListeners.Names::serverName), next, Kind.SERVER)
                         .filter(name -> !memberHosts.contains(name))
                         .filter(name ->
-                                tenants.stream().noneMatch(one -> one.serverNames().contains(name)))
+                                keyspaceAddresses.stream()
+                                        .noneMatch(one -> one.serverNames().contains(name)))
                         .toList(),
                 unlisted(clients.stream().map(ClientListeners.Names::clientName), next, Kind.CLIENT)
                         .filter(name ->
-                                tenants.stream().noneMatch(one -> AddressRules.selects(name, one)))
+                                keyspaceAddresses.stream()
+                                        .noneMatch(one -> AddressRules.selects(name, one)))
                         .toList());
     }
 

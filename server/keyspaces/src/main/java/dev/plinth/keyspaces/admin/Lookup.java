@@ -36,8 +36,8 @@ public final class Lookup {
     }
 
     /**
-     * The keyspace to delete. With an ID, this may be one that is deleted already: the operator
-     * then changes how long its files stay.
+     * Returns the keyspace to delete. With an ID, this may be one that is deleted already: the
+     * operator then changes how long its files stay.
      */
     public static KeyspaceEntry toDelete(List<KeyspaceEntry> all, String name, String id)
             throws RefusedException {
@@ -66,7 +66,9 @@ public final class Lookup {
         return RefusedException.unmapped(text.toString());
     }
 
-    /** The deleted keyspace of this name. It needs an ID if there are several. */
+    /**
+     * Returns the deleted keyspace of this name. If there are several, {@code id} must choose one.
+     */
     static KeyspaceEntry deleted(List<KeyspaceEntry> all, String name, String id)
             throws RefusedException {
         List<KeyspaceEntry> found =
@@ -96,7 +98,10 @@ public final class Lookup {
         return found;
     }
 
-    /** The entries with this name; all of them if it is empty. */
+    /**
+     * Returns the keyspaces with this name, or all if the name is empty. It leaves out those that
+     * are deleted for good.
+     */
     static List<KeyspaceEntry> entries(Catalog catalog, String name) {
         return catalog.keyspaces().stream()
                 .filter(keyspace -> !keyspace.isExpired())
@@ -111,7 +116,7 @@ public final class Lookup {
      * not run.
      */
     static Replica replica(LocalKeyspaces local, String name) throws RefusedException {
-        long id = MemberIds.parse(live(entries(local.catalog(), name), name, "").id());
+        long id = MemberIds.parse(live(entries(local.catalog(), name), name, /* id= */ "").id());
         Replica replica = local.replica(id);
         if (replica == null) {
             throw RefusedException.unmapped(

@@ -13,7 +13,8 @@ import java.util.stream.Stream;
  *
  * @param narrows whether the main store admits fewer names afterwards, so that clients of other
  *     members may be shut out too
- * @param added the caller's names, which the change adds to those of the main store
+ * @param added the server names and the client name of the operator who makes the change, as far as
+ *     the change adds them to the main store's lists
  * @param shutOut other clients that are connected, and could not connect again
  * @param needed the names that the main store would have to list to keep those clients in. Some
  *     clients cannot be kept in that way
@@ -21,7 +22,11 @@ import java.util.stream.Stream;
 public record MainAccess(
         boolean narrows, Address added, List<ClientListeners.Names> shutOut, Address needed) {
     public static final MainAccess UNCHANGED =
-            new MainAccess(false, Address.NONE, List.of(), Address.NONE);
+            new MainAccess(
+                    /* narrows= */ false,
+                    /* added= */ Address.NONE,
+                    /* shutOut= */ List.of(),
+                    /* needed= */ Address.NONE);
 
     private static final int SHOWN_MAX = 20;
 
@@ -36,7 +41,7 @@ public record MainAccess(
 
     static Address union(Address one, Address other) {
         return new Address(
-                0,
+                /* port= */ 0,
                 concatDistinct(one.serverNames(), other.serverNames()),
                 concatDistinct(one.clientNames(), other.clientNames()));
     }
@@ -45,7 +50,9 @@ public record MainAccess(
         return Stream.concat(some.stream(), more.stream()).distinct().toList();
     }
 
-    /** Why the change is refused while clients would be shut out, and what to do. */
+    /**
+     * Returns the error text for a change that would shut clients out, with what to do about it.
+     */
     public String complaint() {
         String remedy =
                 needed.equals(Address.NONE)
@@ -59,7 +66,7 @@ public record MainAccess(
                 + ", or repeat this command with --force";
     }
 
-    /** A line for each client that is shut out. */
+    /** Returns a line for each client that is shut out, up to a limit. */
     public String clients() {
         int more = shutOut.size() - SHOWN_MAX;
         return shutOut.stream()
@@ -79,7 +86,7 @@ public record MainAccess(
     }
 
     /**
-     * The flags of {@code keyspace update} for these names.
+     * Returns the flags of {@code keyspace update} that add or remove these names.
      *
      * @param verb {@code add} or {@code remove}
      */
@@ -101,6 +108,7 @@ public record MainAccess(
         if (safe.matches("[\\w.:@/-]+")) {
             return safe;
         }
+        // The flag takes a list in CSV, so a comma or a quote also needs CSV's quotes.
         boolean isList = safe.contains(",") || safe.contains("\"");
         String field = isList ? '"' + safe.replace("\"", "\"\"") + '"' : safe;
         return "'" + field.replace("'", "'\\''") + "'";

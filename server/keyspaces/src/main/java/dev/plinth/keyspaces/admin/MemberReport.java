@@ -13,8 +13,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param isCurrent whether a quorum of the main store has confirmed this copy of the catalog
  * @param main the names that lead to the main store
- * @param access null if the member runs release 0.4.0, which does not report it
- * @param keyspaces sorted by name, including the deleted ones
+ * @param access the restrictions in force; null if the member runs release 0.4.0, which does not
+ *     report them
+ * @param keyspaces the keyspaces, sorted by name, including the deleted ones
  */
 public record MemberReport(
         String member,
@@ -44,11 +45,14 @@ public record MemberReport(
     /** How much a report contains. */
     public enum Detail {
         CATALOG,
-        /** Also this member's replicas. */
+        /** The catalog, and the state of this member's replicas. */
         REPLICAS,
-        /** The same, after each replica has tried a linearizable read. That wakes idle groups. */
+        /**
+         * Like {@code REPLICAS}, but each replica first tries a linearizable read. That wakes idle
+         * raft groups.
+         */
         PROOF,
-        /** Only the doctor's findings. */
+        /** Only the findings for {@code plinth ctl doctor}. */
         FINDINGS
     }
 

@@ -8,8 +8,10 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 
 /**
- * Keeps an update from opening a store to clients that the operator has not asked for.
+ * Keeps an update from opening a store to more clients than the operator has asked for.
  *
+ * @param now the catalog before the update
+ * @param decisions the changes of the access policy that the operator has asked for
  * @param olderMembers describes each member that must be upgraded before the access policy takes
  *     effect
  */
@@ -49,13 +51,16 @@ record OpeningRules(Catalog now, List<AccessPolicy.Decision> decisions, List<Str
         for (AccessPolicy.Decision decision : decisions) {
             next = next.with(next.access().decide(decision));
         }
-        // The catalog keeps a decision about older members only while names are in use.
+        // The catalog keeps a decision about older members only while client names or server names
+        // are in use.
         if (decisions.contains(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS)
                 && !next.access().usesNames()) {
             throw RefusedException.unmapped(
                     "nothing was changed: older members can only be refused while the main store"
                             + " admits only listed clients, or a keyspace has a server name");
         }
+        // ChangeExecutor would allow older members first, while no names are in use, so that
+        // decision would be lost.
         if (decisions.contains(AccessPolicy.Decision.ALLOW_OLDER_MEMBERS)
                 && next.access().usesNames()
                 && !now.access().usesNames()) {

@@ -7,8 +7,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * What a {@link ChangeRequest} has done, or would do.
  *
- * @param member the member that responds, in hexadecimal
- * @param keyspace as it is afterwards; null for a check, and for the main store
+ * @param member the ID of the member that responds, in hexadecimal
+ * @param access what the change means for the main store's clients
+ * @param keyspace the keyspace as it is after the change; null for a check, a deletion, and the
+ *     main store
  * @param former the keyspace that was deleted, or that a restore has replaced
  * @param formerFiles where this member keeps the files of {@code former}
  * @param isStarting whether an undelete has ended before this member could serve the keyspace
@@ -27,9 +29,16 @@ public record Outcome(
         gains = List.copyOf(Objects.requireNonNullElse(gains, List.of()));
     }
 
-    /** For a call that has changed nothing. */
+    /** Returns the outcome of a call that has changed nothing. */
     public static Outcome unchanged(
             String member, MainAccess access, @Nullable KeyspaceEntry keyspace) {
-        return new Outcome(member, access, keyspace, null, null, false, List.of());
+        return new Outcome(
+                member,
+                access,
+                keyspace,
+                /* former= */ null,
+                /* formerFiles= */ null,
+                /* isStarting= */ false,
+                /* gains= */ List.of());
     }
 }

@@ -16,8 +16,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Makes the doctor's notes about the files of deleted keyspaces and of replaced replicas. They take
- * disk space, but count toward no running keyspace.
+ * Makes the notes of {@code plinth ctl doctor} about the files of deleted keyspaces and of replaced
+ * replicas. They take disk space, but count toward no running keyspace.
  *
  * @param folder the folder that contains a folder for each replica
  */
@@ -29,12 +29,12 @@ record RetainedFiles(Disk disk, Path folder) {
                         .map(each -> each.name() + "." + MemberIds.text(each.clusterId()))
                         .collect(Collectors.toSet());
         long deletedBytes = 0;
-        long asideBytes = 0;
+        long replacedBytes = 0;
         for (String name : disk.exists(folder) ? disk.list(folder) : List.<String>of()) {
             if (deleted.contains(name)) {
                 deletedBytes += FolderSize.of(disk, folder.resolve(name));
             } else if (name.endsWith(".aside")) {
-                asideBytes += FolderSize.of(disk, folder.resolve(name));
+                replacedBytes += FolderSize.of(disk, folder.resolve(name));
             }
         }
         List<Diagnosis> findings = new ArrayList<>();
@@ -45,11 +45,11 @@ record RetainedFiles(Disk disk, Path folder) {
                             deletedBytes,
                             "plinth ctl keyspace list --deleted shows for how long. To free the space now, and for good: plinth ctl keyspace delete NAME --id ID --keep 0s."));
         }
-        if (asideBytes > 0) {
+        if (replacedBytes > 0) {
             findings.add(
                     note(
                             "replicas that were replaced",
-                            asideBytes,
+                            replacedBytes,
                             "Once plinth ctl keyspace status is healthy, delete the folders DATA-DIR/keyspaces/*.aside."));
         }
         return findings;

@@ -22,6 +22,7 @@ public final class SnapshotDigest {
     /** Takes the next piece, which must not be longer than {@link #missingBytes}. */
     public void add(byte[] piece) {
         long bodyBytes = totalBytes - CHECKSUM_BYTES;
+        // The piece may end with part of the checksum, which is kept instead of hashed.
         int body = Math.clamp(bodyBytes - seenBytes, 0, piece.length);
         digest.update(piece, 0, body);
         if (body < piece.length) {

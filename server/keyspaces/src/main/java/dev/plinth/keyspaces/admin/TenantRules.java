@@ -18,7 +18,9 @@ import java.util.stream.Collectors;
  * one store changes where its certificate leads in all of them. A client that is led to another
  * store gets no error, and finds its keys gone.
  *
- * @param tenants the open connections of all keyspaces
+ * @param now the catalog before the change
+ * @param memberUrls the client URLs of the members, whose hosts lead to the main store
+ * @param tenants the open connections of all keyspaces on this member
  */
 record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenants) {
     private static final int SHOWN_MAX = 20;
@@ -32,7 +34,7 @@ record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenant
         check(now.withMain(after), Catalog.MAIN);
     }
 
-    private void check(Catalog next, String changed) throws RefusedException {
+    private void check(Catalog next, String changedName) throws RefusedException {
         RoutingRules before = new RoutingRules(now, memberUrls);
         RoutingRules after = new RoutingRules(next, memberUrls);
         Set<String> moves = new TreeSet<>();
@@ -41,9 +43,10 @@ record TenantRules(Catalog now, List<String> memberUrls, List<ClientInfo> tenant
                 continue;
             }
             RoutingDecision to = after.choose(clientInfo);
-            // An operator who takes a port or a name from a keyspace means to shut its clients out.
+            // An operator who takes a port or a name from a keyspace means to shut its clients out,
+            // but not to move them to another keyspace or to make their choice ambiguous.
             boolean isIntended =
-                    from.name().equals(changed)
+                    from.name().equals(changedName)
                             && !(to instanceof RoutingDecision.To(Keyspace other)
                                     && other.state() != Keyspace.State.DELETED)
                             && !to.equals(new RoutingDecision.Refused(Refusal.AMBIGUOUS));

@@ -6,6 +6,7 @@ import java.util.Objects;
  * A request for one step of the upload or download of a snapshot file. Such a file ends with the
  * SHA-256 of all bytes before it. All steps go to the same member, one after the other.
  *
+ * @param keyspace for {@code DOWNLOAD}, the name of the keyspace
  * @param id the ID of the transfer, which its first step has returned
  * @param bytes for {@code UPLOAD}, the size of the file; for a piece, its offset
  * @param data the piece to write, in Base64

@@ -67,7 +67,7 @@ final class Transfers implements AutoCloseable {
     private boolean isIdleCheckScheduled;
 
     /**
-     * @param later runs a task after a part of {@link #IDLE_NANOS}
+     * @param later runs a task after a fraction of {@link #IDLE_NANOS}
      */
     Transfers(
             Disk disk, Path dataDir, Clock clock, RandomGenerator random, Executor later, Log log) {
@@ -87,6 +87,8 @@ final class Transfers implements AutoCloseable {
         long promised = 0;
         for (Used used : open.values()) {
             if (used.transfer() instanceof Upload upload) {
+                // An upload still needs the rest of its file, and a second copy as the new
+                // replica's database.
                 promised += upload.missingBytes() + upload.totalBytes();
             }
         }
@@ -118,8 +120,8 @@ final class Transfers implements AutoCloseable {
         for (Path each : List.of(dataDir.resolve(KeyspaceAdmin.KEYSPACES), folder)) {
             if (!disk.exists(each)) {
                 disk.createDirectory(each, FOLDER_MODE);
-                // The folder keyspaces must be durable, because replicas may later put their files
-                // into it.
+                // The folder "keyspaces" must be durable, because replicas may later put their
+                // files into it.
                 disk.syncDirectory(Objects.requireNonNull(each.getParent()));
             }
         }
@@ -156,7 +158,7 @@ final class Transfers implements AutoCloseable {
             isIdleCheckScheduled = true;
             later.execute(this::endIdleTransfers);
         }
-        return new Transfer.Progress(id, transfer.totalBytes(), PIECE_BYTES, "");
+        return new Transfer.Progress(id, transfer.totalBytes(), PIECE_BYTES, /* data= */ "");
     }
 
     Transfer.Progress write(String id, long offset, String data)
@@ -168,7 +170,7 @@ final class Transfers implements AutoCloseable {
             end(id);
             throw new IOException(e.getMessage(), e);
         }
-        return new Transfer.Progress(id, upload.totalBytes(), PIECE_BYTES, "");
+        return new Transfer.Progress(id, upload.totalBytes(), PIECE_BYTES, /* data= */ "");
     }
 
     /**
@@ -182,7 +184,7 @@ final class Transfers implements AutoCloseable {
             byte[] piece = download.read(offset);
             continues = offset + piece.length < download.totalBytes();
             return ChunkJson.paste(
-                    new Transfer.Progress(id, download.totalBytes(), PIECE_BYTES, ""),
+                    new Transfer.Progress(id, download.totalBytes(), PIECE_BYTES, /* data= */ ""),
                     ChunkJson.base64Of(piece));
         } finally {
             if (!continues) {
@@ -220,6 +222,7 @@ final class Transfers implements AutoCloseable {
         discard(used == null ? null : used.transfer());
     }
 
+    /** Closes a transfer, if there is one. A failure is only logged. */
     void discard(@Nullable Open transfer) {
         try {
             if (transfer != null) {

@@ -41,8 +41,8 @@ final class Upload implements Transfers.Open {
     }
 
     /**
-     * Returns the bytes that have yet to arrive. It does not wait for a write, which may sync and
-     * pause.
+     * Returns the number of bytes that have yet to arrive. It takes no lock, because a {@link
+     * #write} may hold that for long while the disk syncs or is throttled.
      */
     long missingBytes() {
         return missingBytes;

@@ -1,4 +1,6 @@
-/** The service behind {@code plinth ctl keyspace}, for the main store's root. */
+/**
+ * The service behind {@code plinth ctl keyspace}, which only the main store's root user may call.
+ */
 @NullMarked
 package dev.plinth.keyspaces.admin;
 

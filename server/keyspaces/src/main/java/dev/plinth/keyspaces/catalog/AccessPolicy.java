@@ -1,13 +1,14 @@
 package dev.plinth.keyspaces.catalog;
 
 /**
- * The cluster's decisions on which clients the main store admits, and on whether older programs may
- * be members. The catalog stores them, so that no restriction ends merely because the keyspace that
- * caused it is gone.
+ * The cluster's two decisions about access: which clients the main store admits, and whether older
+ * programs may be members. A client name is the common name in a client's certificate, and a tenant
+ * is a client of a keyspace. The catalog stores the decisions, so that no restriction ends merely
+ * because the keyspace that caused it is gone.
  *
- * <p>Release 0.4.0 ignores the policy, and would drop it when it writes the main store's names. So
- * the policy takes effect only once all members know it, and from then on it keeps out members that
- * do not.
+ * <p>Release 0.4.0 ignores the policy, and would drop it when it writes the main store's names,
+ * which are in the same row. So the policy takes effect only once all members run a later release,
+ * and from then on it keeps older members out.
  */
 public record AccessPolicy(Main main, OlderMembers olderMembers) {
     /** The policy of a new cluster, and of every catalog that release 0.4.0 has stored. */
@@ -17,13 +18,13 @@ public record AccessPolicy(Main main, OlderMembers olderMembers) {
     /** Which clients the main store admits. The ordinals are stored, so keep the order. */
     public enum Main {
         /**
-         * As {@code LISTED} while any keyspace has client names, even a deleted one. Otherwise as
-         * {@code ALL}.
+         * Works like {@code LISTED} while any keyspace has client names, even a deleted one, and
+         * otherwise like {@code ALL}.
          */
         UNDECIDED,
-        /** Only its own client names. */
+        /** Admits only the client names that are listed for the main store. */
         LISTED,
-        /** Every client that is no tenant, until a keyspace gets a client name again. */
+        /** Admits every client that is not a tenant, until a keyspace gets a client name again. */
         ALL
     }
 
@@ -33,8 +34,8 @@ public record AccessPolicy(Main main, OlderMembers olderMembers) {
      */
     public enum OlderMembers {
         /**
-         * Older programs may be members, because no names are in use or because such a program may
-         * still be a member.
+         * Older programs may be members, because no client names or server names are in use, or
+         * because such a program may still be a member.
          */
         UNDECIDED,
         REFUSED,
@@ -49,7 +50,10 @@ public record AccessPolicy(Main main, OlderMembers olderMembers) {
         REFUSE_OLDER_MEMBERS,
         ALLOW_OLDER_MEMBERS;
 
-        /** Whether it restricts access, which only holds if every member follows it. */
+        /**
+         * Whether this decision restricts access. A restriction works only if every member enforces
+         * it.
+         */
         public boolean restricts() {
             return this == ADMIT_LISTED || this == REFUSE_OLDER_MEMBERS;
         }

@@ -14,6 +14,9 @@ import java.util.stream.Stream;
 /**
  * Works out which restrictions of access are in force in a catalog. It also says which keyspaces
  * and records must stay, so that no restriction ends without an operator's command.
+ *
+ * <p>A keyspace is <i>live</i> if it is not deleted, and <i>expired</i> if it is deleted for good.
+ * <i>Older members</i> run etcd, or Plinth up to 0.4.0, and ignore the {@link AccessPolicy}.
  */
 public record AccessRules(Catalog catalog) {
     /** Whether the main store admits only the client names that it lists. */
@@ -39,8 +42,9 @@ public record AccessRules(Catalog catalog) {
     }
 
     /**
-     * Whether the main store would open without this keyspace's client names, because the policy
-     * does not hold on every member yet. Expired records do not count, since they may go at once.
+     * Whether the main store would open to all clients without this keyspace's client names,
+     * because older members may still exist. The client names of other keyspaces prevent that,
+     * unless these have expired: their records may be removed at any time.
      */
     public boolean isLastGuardOfMain(Keyspace keyspace) {
         return hasClientNames(keyspace)
@@ -61,7 +65,10 @@ public record AccessRules(Catalog catalog) {
                 && one.name().equals(other.name());
     }
 
-    /** Whether the record of an expired keyspace must stay, although its files go. */
+    /**
+     * Whether the catalog must keep the record of an expired keyspace, although its files are
+     * deleted.
+     */
     public boolean needsRecordOf(Keyspace expired) {
         return isLastGuardOfMain(expired) || keepsClientFromMoving(expired);
     }
@@ -69,7 +76,7 @@ public record AccessRules(Catalog catalog) {
     /**
      * Whether dropping the record would lead a client to another keyspace. That can happen if only
      * its certificate has led the client to the expired keyspace, and another keyspace lists the
-     * same name, such as the one for its Kubernetes events.
+     * same client name, such as a keyspace for that client's Kubernetes events.
      */
     private boolean keepsClientFromMoving(Keyspace expired) {
         if (!NameRules.hasOnlyClientNames(expired.address())
@@ -103,7 +110,11 @@ public record AccessRules(Catalog catalog) {
         return catalog.policy().after(decision);
     }
 
-    /** Returns the stored policy, adjusted to the keyspaces as they are after a change. */
+    /**
+     * Returns the stored policy, adjusted to the keyspaces as they are after a change. If client
+     * names of keyspaces have closed the main store, it becomes {@code LISTED}, so that it stays
+     * closed without them. That has to wait until there is a decision about older members.
+     */
     AccessPolicy settledPolicy() {
         OlderMembers older = catalog.policy().olderMembers();
         Main main = catalog.policy().main();

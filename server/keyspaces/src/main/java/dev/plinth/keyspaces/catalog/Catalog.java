@@ -17,8 +17,8 @@ public final class Catalog {
     public static final String MAIN = "main";
 
     /**
-     * The limit of keyspaces with different names. Deleted keyspaces do not count, nor does the new
-     * keyspace of a restore in progress.
+     * The maximum number of keyspaces. Deleted keyspaces do not count, nor does the new keyspace of
+     * a restore in progress.
      */
     public static final int KEYSPACES_MAX = 1000;
 
@@ -72,7 +72,10 @@ public final class Catalog {
         return keyspaces;
     }
 
-    /** The names that still lead to the main store, once keyspaces are chosen by names. */
+    /**
+     * The server names and client names that are listed for the main store. They matter once
+     * keyspaces have such names.
+     */
     public Address main() {
         return main;
     }
@@ -94,7 +97,10 @@ public final class Catalog {
         return retired;
     }
 
-    /** The route fences that wait for confirmations, by {@link ClientRoute#key}. */
+    /**
+     * The ports and names that have moved to another store, by {@link ClientRoute#key}. Each serves
+     * nobody until all members have confirmed its move.
+     */
     public Map<String, RouteFence> fences() {
         return fences;
     }
@@ -107,7 +113,10 @@ public final class Catalog {
         return new AccessRules(this);
     }
 
-    /** A copy in which a keyspace is added or replaced, to judge a change before it is made. */
+    /**
+     * Returns a copy in which a keyspace is added or replaced, so that a change can be checked
+     * before it is made.
+     */
     public Catalog with(Keyspace changed) {
         List<Keyspace> all = new ArrayList<>(keyspaces);
         all.removeIf(other -> other.clusterId() == changed.clusterId());

@@ -4,16 +4,18 @@ import com.google.protobuf.ByteString;
 import java.util.Map;
 
 /**
- * What an entry of the main store's log does to the catalog. It may be applied long after it was
- * proposed, and more than once, so {@link CatalogRules} checks all conditions when it is applied.
+ * A change of the catalog, which is one entry in the main store's log. It may be applied long after
+ * it was proposed, and more than once, so {@link CatalogRules} checks all conditions when it is
+ * applied.
  */
 public sealed interface CatalogChange {
     /**
-     * Adds a keyspace, after its founder has made the first replica's files. The founder gets the
-     * first assignment.
+     * Adds a keyspace. Its founder, the member that creates it, has already made the first
+     * replica's files, and gets the first assignment (see {@link Assign}).
      *
-     * @param replacedId the active keyspace that it restores, and whose settings it takes; 0 for
-     *     none
+     * @param replacedId for a restore, the cluster ID of the active keyspace that the new one will
+     *     replace, and whose settings it takes; otherwise 0
+     * @param keepReplacedMillis how long the replaced keyspace keeps its files
      */
     record Create(
             String name,
@@ -25,7 +27,7 @@ public sealed interface CatalogChange {
             long keepReplacedMillis)
             implements CatalogChange {}
 
-    /** Records the ID of the replica that a member runs for a keyspace. */
+    /** Records an assignment: the ID of the replica that a member runs for a keyspace. */
     record Assign(long clusterId, long memberId, long replicaId) implements CatalogChange {}
 
     /**
@@ -34,7 +36,10 @@ public sealed interface CatalogChange {
      */
     record Vote(long clusterId, long memberId, long replicaId) implements CatalogChange {}
 
-    /** Ends a creation, and deletes the keyspace that had the name so far. */
+    /**
+     * Ends a creation, so that the keyspace serves clients. In a restore, it also marks the
+     * replaced keyspace as deleted at {@code nowMillis}.
+     */
     record Activate(long clusterId, long nowMillis) implements CatalogChange {}
 
     /**
@@ -48,14 +53,19 @@ public sealed interface CatalogChange {
      * Marks a keyspace as deleted. Its replicas stop, and keep their files until {@code
      * keepUntilMillis}.
      *
-     * @param isOnlyIfCreating for a member that gives up a creation, which may have ended meanwhile
+     * @param isOnlyIfCreating whether to refuse the change unless the keyspace is still being
+     *     created. A member that gives up a creation sets it, because the creation may have
+     *     succeeded meanwhile
      */
     record Delete(long clusterId, long keepUntilMillis, boolean isOnlyIfCreating)
             implements CatalogChange {}
 
     record Undelete(long clusterId) implements CatalogChange {}
 
-    /** Makes a deletion final, unless the keyspace has been deleted anew with another time. */
+    /**
+     * Makes a deletion final. It is refused if {@code keepUntilMillis} is no longer the keyspace's,
+     * for example because a later {@link Delete} has set another time.
+     */
     record Expire(long clusterId, long keepUntilMillis) implements CatalogChange {}
 
     /**
@@ -68,8 +78,8 @@ public sealed interface CatalogChange {
     record Leave(long memberId, boolean isLeaving) implements CatalogChange {}
 
     /**
-     * Confirms route fences: a member has stored the catalog's entries up to {@code serial}
-     * durably, and routes its connections by them.
+     * Reports that a member has stored the first {@code serial} changes of the catalog durably, and
+     * routes its connections by them. A {@link RouteFence} waits for this report from every member.
      */
     record Confirm(long memberId, long serial) implements CatalogChange {}
 
@@ -78,7 +88,10 @@ public sealed interface CatalogChange {
         public static final Decide REFUSAL = new Decide(AccessPolicy.Decision.REFUSE_OLDER_MEMBERS);
     }
 
-    /** Changes nothing, but shows the others how many entries the proposer has applied. */
+    /**
+     * Changes nothing, but shows the others how many changes of the catalog the proposer has
+     * applied. Every change is encoded together with that count.
+     */
     record Compare(Wish wish) implements CatalogChange {}
 
     /**
@@ -94,8 +107,8 @@ public sealed interface CatalogChange {
     /**
      * The proposer's whole catalog, for members that have missed entries.
      *
-     * @param isBest whether all members have missed entries, so that they must agree on this copy,
-     *     which is the most complete one
+     * @param isBest true if all members have missed entries and this copy is the most complete one,
+     *     so that all must adopt it
      */
     record Copy(Map<String, ByteString> rows, boolean isBest) implements CatalogChange {}
 }

@@ -19,9 +19,13 @@ import org.jspecify.annotations.Nullable;
  * change writes only the rows that it affects. Not thread-safe.
  */
 final class CatalogContent {
-    /** Beyond this number, the oldest retired names that no record has are forgotten. */
+    /**
+     * How many retired names are kept, not counting those that a keyspace's record still lists. A
+     * name is retired if it used to lead to a keyspace, and no longer does.
+     */
     static final int RETIRED_MAX = 4096;
 
+    // The keys of the rows, or their prefixes. They are stored, and must not change.
     private static final String KEYSPACE = "keyspace/";
     private static final String MAIN = "main";
     private static final String LEAVING = "leaving/";
@@ -30,19 +34,22 @@ final class CatalogContent {
     private static final String CLIENT_NAME = "retired-client-name/";
 
     private final CatalogRows rows;
-    private final long homeId;
+    private final long homeId; // the main store's cluster ID
     private final LongConsumer onKeyspace;
     private final Map<Long, Keyspace> keyspaces = new TreeMap<>();
     private final Set<Long> leaving = new TreeSet<>();
     private final Map<String, RouteFence> fences = new TreeMap<>();
 
-    /** For the key of each retired name, a number that is higher for later ones. */
+    /**
+     * Maps the row key of each retired name to a number that is higher for names that were retired
+     * later.
+     */
     private final Map<String, Long> retired = new TreeMap<>();
 
     private Address main = Address.NONE;
     private AccessPolicy policy = AccessPolicy.NONE;
-    private @Nullable Address retiredNames;
-    private @Nullable Catalog published;
+    private @Nullable Address cachedRetiredNames;
+    private @Nullable Catalog cachedCatalog;
 
     /**
      * @param homeId the main store's cluster ID
@@ -65,7 +72,8 @@ final class CatalogContent {
             policy = in.policy();
         } else if (key.startsWith(LEAVING)) {
             long member = in.number();
-            // A mark with another cluster ID is from before a restore, and no longer counts.
+            // The row also has the main store's cluster ID. If that differs, the row is from before
+            // a restore, and no longer counts.
             if (in.number() == homeId) {
                 leaving.add(member);
             }
@@ -78,25 +86,32 @@ final class CatalogContent {
         }
     }
 
-    /** Builds the catalog only when somebody asks, so that a series of changes costs one copy. */
+    /**
+     * Returns an immutable copy. It is built only on demand, so that a series of changes costs one
+     * copy.
+     */
     Catalog catalog() {
-        if (retiredNames == null) {
-            retiredNames = new Address(0, retired(SERVER_NAME), retired(CLIENT_NAME));
+        if (cachedRetiredNames == null) {
+            cachedRetiredNames =
+                    new Address(
+                            /* port= */ 0,
+                            retiredWithPrefix(SERVER_NAME),
+                            retiredWithPrefix(CLIENT_NAME));
         }
-        if (published == null) {
-            published =
+        if (cachedCatalog == null) {
+            cachedCatalog =
                     new Catalog(
                             new ArrayList<>(keyspaces.values()),
                             main,
                             leaving,
-                            retiredNames,
+                            cachedRetiredNames,
                             fences,
                             policy);
         }
-        return published;
+        return cachedCatalog;
     }
 
-    private List<String> retired(String prefix) {
+    private List<String> retiredWithPrefix(String prefix) {
         return retired.keySet().stream()
                 .filter(key -> key.startsWith(prefix))
                 .map(key -> key.substring(prefix.length()))
@@ -196,14 +211,15 @@ final class CatalogContent {
         for (String key : keys(names)) {
             retired.put(key, number);
             write(key, new CatalogEncoding.Out().numbers(number).bytes());
-            retiredNames = null;
+            cachedRetiredNames = null;
         }
     }
 
     /**
      * Forgets the oldest retired names beyond the limit. A client with a forgotten name is admitted
-     * like any unknown client, so only an operator's command calls this. The names of deleted
-     * keyspaces stay, because their clients would otherwise gain access when the record expires.
+     * like any unknown client, so only an operator's command calls this. A name stays while a
+     * deleted keyspace's record lists it, because its clients would otherwise gain access when that
+     * record expires.
      */
     void forgetOldestRetired() {
         if (retired.size() <= RETIRED_MAX) {
@@ -225,7 +241,7 @@ final class CatalogContent {
     private void forget(String key) {
         if (retired.remove(key) != null) {
             write(key, null);
-            retiredNames = null;
+            cachedRetiredNames = null;
         }
     }
 
@@ -237,7 +253,7 @@ final class CatalogContent {
     }
 
     private void write(String key, @Nullable ByteString value) {
-        published = null;
+        cachedCatalog = null;
         if (value == null) {
             rows.delete(key);
         } else {

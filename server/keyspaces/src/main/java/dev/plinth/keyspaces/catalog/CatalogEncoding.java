@@ -15,9 +15,9 @@ import java.util.TreeSet;
 
 /**
  * Encodes and decodes the catalog's changes and rows. The bytes begin with the format's number,
- * followed by protobuf's varints and strings without tags. A list begins with its size. Logs and
- * databases contain these bytes, so any difference needs a new number. Only fields at the end may
- * be added, which earlier releases do not read.
+ * followed by protobuf's varints and strings without tags. A list begins with its size, except for
+ * a list of member IDs. Logs and databases contain these bytes, so any difference needs a new
+ * number. Only fields at the end may be added, which earlier releases do not read.
  */
 final class CatalogEncoding {
     static final int FORMAT = 1;
@@ -33,6 +33,7 @@ final class CatalogEncoding {
 
     static ByteString encode(Stamped stamped) {
         Out out = new Out().numbers(stamped.serial());
+        // The first number of each case is the kind of change, as in decode.
         Out whole =
                 switch (stamped.change()) {
                     case CatalogChange.Create it ->
@@ -65,7 +66,8 @@ final class CatalogEncoding {
                     case CatalogChange.Leave it ->
                             out.numbers(9, it.memberId()).flag(it.isLeaving());
                     case CatalogChange.Compare it -> out.numbers(10).constant(it.wish());
-                    // Release 0.4.0 reads a comparison, and so does not count it as missed.
+                    // This has the kind of a Compare, with one more field. Release 0.4.0 thus reads
+                    // it as a Compare, and does not count it as a missed change.
                     case CatalogChange.Decide it ->
                             out.numbers(10)
                                     .constant(CatalogChange.Wish.NOTHING)
@@ -121,7 +123,9 @@ final class CatalogEncoding {
     /**
      * Encodes the row of a keyspace.
      *
-     * @param homeId the main store's cluster ID, by which a restored one recognizes an orphan
+     * @param homeId the main store's cluster ID, which is stored in the row. A main store with
+     *     another ID, such as a restored one, reads the keyspace as an orphan, which has no
+     *     replicas. For an orphan, 0 is stored
      */
     static ByteString encode(Keyspace keyspace, long homeId) {
         Out out =
@@ -159,7 +163,11 @@ final class CatalogEncoding {
                 in.assignments(),
                 in.number(),
                 new Keyspace.Origin(
-                        in.flag(), in.number(), in.number() != homeId, in.ids(), in.ids()));
+                        /* wasActive= */ in.flag(),
+                        /* keepReplacedMillis= */ in.number(),
+                        /* isOrphan= */ in.number() != homeId,
+                        /* learners= */ in.ids(),
+                        /* unconfirmed= */ in.ids()));
     }
 
     /** Writes the format's number, and then the fields in the order of the calls. */
@@ -192,7 +200,7 @@ final class CatalogEncoding {
             return numbers(isSet ? 1 : 0);
         }
 
-        @SuppressWarnings("EnumOrdinal") // a test holds the bytes of each constant
+        @SuppressWarnings("EnumOrdinal") // a test fixes the bytes of each constant
         Out constant(Enum<?> constant) {
             return numbers(constant.ordinal());
         }

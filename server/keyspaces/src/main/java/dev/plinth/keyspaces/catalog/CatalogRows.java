@@ -15,8 +15,9 @@ import java.util.function.Supplier;
  */
 public interface CatalogRows {
     /**
-     * Begins the key of each row in bucket {@code cluster}. etcd and earlier releases keep such
-     * rows, and backups contain them. A new bucket would need a new format of the backup.
+     * The prefix of the keys of the catalog's rows, which are in the bucket {@code cluster}. etcd
+     * and earlier releases preserve such rows, and backups contain them. A new bucket would need a
+     * new format of the backup.
      */
     String PREFIX = "plinthCatalog/";
 

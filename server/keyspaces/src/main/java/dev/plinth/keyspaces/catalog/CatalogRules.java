@@ -19,9 +19,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * Checks and applies each {@link CatalogChange}. The result depends only on the change, the catalog
  * and the members, which are the same everywhere at the same entry. A refused change has no effect.
+ *
+ * <p>A keyspace is <i>live</i> if it is not deleted. An <i>assignment</i> records which replica ID
+ * a member has in a keyspace. It is <i>unconfirmed</i> while that replica may have no vote. An
+ * <i>orphan</i> is a keyspace without replicas, because the main store was restored without it.
  */
 final class CatalogRules {
-    /** Bounds the catalog, and the files that deleted keyspaces keep. */
+    /**
+     * The maximum number of keyspaces including the deleted ones. It bounds the size of the
+     * catalog, and the files that deleted keyspaces keep.
+     */
     static final int RECORDS_MAX = 3 * Catalog.KEYSPACES_MAX;
 
     private final CatalogContent content;
@@ -33,16 +40,16 @@ final class CatalogRules {
     }
 
     /**
-     * Applies a change, and fences the routes that it moves to another store.
+     * Applies a change. Each port or name that it moves to another store gets a {@link RouteFence}.
      *
      * @param serial the number of its entry among the catalog's entries
      */
     void apply(CatalogChange change, long serial) throws RefusedException {
         RouteFenceRules fences = new RouteFenceRules(content, members.members().keySet());
-        Map<ClientRoute, Long> owners = fences.owners(change);
+        Map<ClientRoute, Long> ownersBefore = fences.owners(change);
         switch (change) {
             case CatalogChange.Create it -> create(it);
-            case CatalogChange.Assign it -> assignment(it);
+            case CatalogChange.Assign it -> assign(it);
             case CatalogChange.Vote it -> vote(it);
             case CatalogChange.Activate it -> activate(it);
             case CatalogChange.Update it -> update(it);
@@ -54,9 +61,10 @@ final class CatalogRules {
             case CatalogChange.Confirm it -> fences.confirm(it);
             case CatalogChange.Decide it ->
                     content.setPolicy(content.catalog().access().decide(it.decision()));
+            // CatalogStore has already handled these two.
             case CatalogChange.Compare _, CatalogChange.Copy _ -> {}
         }
-        fences.fenceMoved(owners, serial);
+        fences.fenceMoved(ownersBefore, serial);
         if (!content.policy().equals(AccessPolicy.NONE) && mayChangeAccess(change)) {
             content.setPolicy(content.catalog().access().settledPolicy());
         }
@@ -91,14 +99,14 @@ final class CatalogRules {
         content.reuse(admitted.address());
     }
 
-    /** The keyspace that this change would add. Changes nothing. */
+    /** Checks a creation, and returns the keyspace that it would add. Changes nothing. */
     Keyspace admit(CatalogChange.Create change) throws RefusedException {
         String name = change.name();
         NameRules.checkName(name);
         if (change.clusterId() == 0 || content.get(change.clusterId()) != null) {
             throw refused("the cluster ID " + MemberIds.text(change.clusterId()) + " is taken");
         }
-        if (staying(change.founderId()).isLearner()) {
+        if (stayingMember(change.founderId()).isLearner()) {
             throw refused("a learner cannot create a keyspace; send the call to a voter");
         }
         if (named(name, State.CREATING) != null) {
@@ -134,14 +142,14 @@ final class CatalogRules {
                 address,
                 quotaBytes,
                 change.founderId(),
-                Map.of(change.founderId(), change.founderId()),
-                0,
+                /* assignments= */ Map.of(change.founderId(), change.founderId()),
+                /* keepUntilMillis= */ 0,
                 new Keyspace.Origin(
-                        false,
+                        /* wasActive= */ false,
                         Math.max(0, change.keepReplacedMillis()),
-                        false,
-                        Set.of(),
-                        Set.of()));
+                        /* isOrphan= */ false,
+                        /* learners= */ Set.of(),
+                        /* unconfirmed= */ Set.of()));
     }
 
     private void checkNew(String name, Address address) throws RefusedException {
@@ -176,13 +184,13 @@ final class CatalogRules {
     }
 
     /** Records a member's replica ID, unless the catalog has a later one for that member. */
-    private void assignment(CatalogChange.Assign change) throws RefusedException {
+    private void assign(CatalogChange.Assign change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (keyspace.state() == State.DELETED || keyspace.isOrphan()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " has no replicas");
         }
         long member = change.memberId();
-        boolean isLearner = staying(member).isLearner();
+        boolean isLearner = stayingMember(member).isLearner();
         long replica = change.replicaId();
         Long before = keyspace.assignments().get(member);
         if (replica == 0
@@ -222,7 +230,7 @@ final class CatalogRules {
         assignments.keySet().retainAll(members.members().keySet());
         Set<Long> unconfirmed = new HashSet<>(keyspace.origin().unconfirmed());
         unconfirmed.retainAll(assignments.keySet());
-        unconfirmed.remove(staying(change.memberId()).id());
+        unconfirmed.remove(stayingMember(change.memberId()).id());
         content.put(keyspace.with(assignments).withUnconfirmed(unconfirmed));
     }
 
@@ -237,15 +245,16 @@ final class CatalogRules {
         Keyspace replaced = named(keyspace.name(), State.ACTIVE);
         if (replaced != null) {
             long until = change.nowMillis() + keyspace.origin().keepReplacedMillis();
+            // The sum is negative if it has overflowed.
             content.put(deleted(replaced, until < 0 ? Long.MAX_VALUE : until));
         }
-        content.put(keyspace.with(State.ACTIVE, 0));
+        content.put(keyspace.with(State.ACTIVE, /* newKeepUntilMillis= */ 0));
     }
 
     private void update(CatalogChange.Update change) throws RefusedException {
         String name = change.name();
         boolean isMain = name.equals(Catalog.MAIN);
-        // During a restore there are two.
+        // During a restore, two live keyspaces have this name.
         List<Keyspace> groups = live().stream().filter(each -> each.name().equals(name)).toList();
         if (!isMain && groups.isEmpty()) {
             throw refused("there is no keyspace named " + quoted(name));
@@ -269,7 +278,10 @@ final class CatalogRules {
         }
     }
 
-    /** For a keyspace that is deleted already, this only sets another time. */
+    /**
+     * Marks a keyspace as deleted. If it is deleted already, this only changes how long it keeps
+     * its files.
+     */
     private void delete(CatalogChange.Delete change) throws RefusedException {
         Keyspace keyspace = existing(change.clusterId());
         if (change.isOnlyIfCreating() && keyspace.state() != State.CREATING) {
@@ -281,6 +293,8 @@ final class CatalogRules {
         if (keyspace.state() != State.DELETED) {
             retireUnused(keyspace.address());
         }
+        // Forgetting a retired name can give its clients access, so only an operator's deletion
+        // does that, and not a member that gives up a creation.
         if (!change.isOnlyIfCreating()) {
             content.forgetOldestRetired();
         }
@@ -291,6 +305,7 @@ final class CatalogRules {
      * promotions in the cluster, so the record notes which members have no vote in it.
      */
     private Keyspace deleted(Keyspace keyspace, long keepUntilMillis) {
+        // The time is at least 1, because 0 would mean that the keyspace has expired.
         Keyspace deleted = keyspace.with(State.DELETED, Math.max(1, keepUntilMillis));
         if (keyspace.state() == State.DELETED) {
             return deleted;
@@ -312,7 +327,7 @@ final class CatalogRules {
             servers.removeAll(each.address().serverNames());
             clients.removeAll(each.address().clientNames());
         }
-        content.retire(new Address(0, servers, clients));
+        content.retire(new Address(/* port= */ 0, servers, clients));
     }
 
     private void undelete(Keyspace keyspace) throws RefusedException {
@@ -328,7 +343,7 @@ final class CatalogRules {
         }
         checkMajority(keyspace);
         checkNew(keyspace.name(), keyspace.address());
-        content.put(keyspace.with(State.ACTIVE, 0));
+        content.put(keyspace.with(State.ACTIVE, /* newKeepUntilMillis= */ 0));
         content.reuse(keyspace.address());
     }
 
@@ -370,10 +385,11 @@ final class CatalogRules {
                 || keyspace.keepUntilMillis() != change.keepUntilMillis()) {
             throw refused("keyspace " + quoted(keyspace.name()) + " keeps its files");
         }
-        // A member makes files before it records its assignment, so each may have some.
+        // From now on, the assignments list the members that have yet to delete their files. That
+        // is every member, because a member makes its files before it records its assignment.
         Map<Long, Long> holders = new HashMap<>();
         members.members().keySet().forEach(member -> holders.put(member, member));
-        content.put(keyspace.with(State.DELETED, 0).with(holders));
+        content.put(keyspace.with(State.DELETED, /* newKeepUntilMillis= */ 0).with(holders));
     }
 
     private void release(CatalogChange.Release change) throws RefusedException {
@@ -393,12 +409,13 @@ final class CatalogRules {
 
     private void leave(CatalogChange.Leave change) throws RefusedException {
         if (change.isLeaving()) {
-            var _ = member(change.memberId());
+            var _ = member(change.memberId()); // throws if there is no such member
         } else if (content.leaving().contains(change.memberId())
                 && members.members().containsKey(change.memberId())) {
-            doubtVotesOf(change.memberId());
+            markUnconfirmed(change.memberId());
         }
         content.setLeaving(change.memberId(), change.isLeaving());
+        // Drop the marks of members that have left the cluster.
         for (long member : List.copyOf(content.leaving())) {
             content.setLeaving(member, members.members().containsKey(member));
         }
@@ -408,7 +425,7 @@ final class CatalogRules {
      * Marks a member's assignments as unconfirmed, because the groups may have removed its replicas
      * before its removal was withdrawn.
      */
-    private void doubtVotesOf(long member) {
+    private void markUnconfirmed(long member) {
         for (Keyspace each : live()) {
             if (!each.isOrphan() && each.assignments().containsKey(member)) {
                 Set<Long> unconfirmed = new HashSet<>(each.origin().unconfirmed());
@@ -427,7 +444,7 @@ final class CatalogRules {
     }
 
     /** Returns a member of the cluster, or throws if it is unknown or leaving. */
-    private ClusterMember staying(long id) throws RefusedException {
+    private ClusterMember stayingMember(long id) throws RefusedException {
         if (content.leaving().contains(id)) {
             throw refused("member " + MemberIds.text(id) + " is leaving the cluster");
         }

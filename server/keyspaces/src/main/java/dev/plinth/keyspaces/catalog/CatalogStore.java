@@ -14,33 +14,35 @@ import org.jspecify.annotations.Nullable;
 /**
  * This member's copy of the catalog. The main store's apply loop changes it, and any thread reads.
  *
- * <p>A member misses entries while it runs an earlier release, or if it gets a snapshot from a
- * member that has missed them. So each copy counts the entries that it has applied or refused, and
- * each entry has the count of its proposer. A member that finds a higher count than its own is
- * behind, until it gets a {@link CatalogChange.Copy}. The log cannot help it, because its database
- * is past these entries.
+ * <p>Each change of the catalog is an entry in the main store's log. A member misses such entries
+ * while it runs an earlier release, or if it gets a snapshot from a member that has missed them. So
+ * each copy counts the entries that it has applied or refused, which is its <i>serial</i>, and each
+ * entry carries the count of its proposer. A member that finds a higher count than its own is
+ * behind, until it gets a {@link CatalogChange.Copy}. It cannot apply the missed entries again,
+ * because its database already counts them as applied.
  */
 public final class CatalogStore implements ExtensionChange {
-    /** Hears of the changes of the catalog. It is called on the apply loop, and must not block. */
+    /** Is told about changes of the catalog. It is called on the apply loop, and must not block. */
     public interface Listener {
         void keyspaceChanged(long clusterId);
 
         /**
-         * The names of the main store, the policy, the route fences or the leaving members may have
-         * changed.
+         * Reports that the names of the main store, the policy, the route fences or the leaving
+         * members may have changed.
          */
         void clusterChanged();
 
-        /** The whole content is new. */
+        /** Reports that the whole catalog was loaded or replaced. */
         void replaced();
 
         /**
-         * A member that has applied fewer entries has this wish. {@code NOTHING} also reports that
-         * this member is behind.
+         * Reports what a member that has applied fewer entries wants from this one. It is also
+         * called, with {@code NOTHING}, when this member finds that it is behind itself.
          */
         void compared(CatalogChange.Wish wish);
     }
 
+    /** The key of the row that stores {@link #serial} and {@link #knownSerial}. */
     private static final String COUNTS = "counts";
 
     private final CatalogRows rows;
@@ -48,12 +50,12 @@ public final class CatalogStore implements ExtensionChange {
     private final Supplier<ClusterView> members;
     private final Listener listener;
 
-    // Guarded by this. The backend's lock comes first.
+    // Guarded by this. A thread that also needs the backend's lock must take that one first.
     private CatalogContent content;
     private long serial;
 
     /** The log has had at least this many of the catalog's entries. */
-    private long known;
+    private long knownSerial;
 
     /** See {@link #suspendRefusal}. It is not stored. */
     private boolean isRefusalSuspended;
@@ -88,26 +90,29 @@ public final class CatalogStore implements ExtensionChange {
             if (counts != null) {
                 CatalogEncoding.In in = new CatalogEncoding.In(counts);
                 serial = in.number();
-                known = Math.max(known, in.number());
+                knownSerial = Math.max(knownSerial, in.number());
             }
         }
         listener.replaced();
     }
 
     /**
-     * Makes every keyspace an orphan, after a restore of the main store. The members may have their
-     * old IDs and newer files, on which nothing may act by these records. So a deleted keyspace
-     * keeps its files until an operator sets a new time.
+     * Marks every keyspace as an orphan, whose replicas never run, and clears the marks of leaving
+     * members. This follows a restore of the main store. The members may still have their old IDs,
+     * and files that are newer than the restored records, so nothing may touch these files because
+     * of the records. That is also why a deleted keyspace keeps its files until an operator sets a
+     * new time.
      */
     public synchronized void disown() {
         for (Keyspace each : List.copyOf(content.keyspaces())) {
-            Keyspace orphan = each.withOrigin(true, each.origin().learners());
+            Keyspace orphan = each.withOrigin(/* isOrphan= */ true, each.origin().learners());
             content.put(
                     each.keepUntilMillis() == 0
                             ? orphan
                             : orphan.with(each.state(), Long.MAX_VALUE));
         }
-        List.copyOf(content.leaving()).forEach(member -> content.setLeaving(member, false));
+        List.copyOf(content.leaving())
+                .forEach(member -> content.setLeaving(member, /* isLeaving= */ false));
     }
 
     /** Returns the content for direct changes. Only for a database that no member has open. */
@@ -116,10 +121,10 @@ public final class CatalogStore implements ExtensionChange {
     }
 
     private CatalogContent read(Map<String, ByteString> all) throws IOException {
-        CatalogContent read = new CatalogContent(rows, homeId, listener::keyspaceChanged);
+        CatalogContent loaded = new CatalogContent(rows, homeId, listener::keyspaceChanged);
         for (Map.Entry<String, ByteString> row : all.entrySet()) {
             try {
-                read.read(row.getKey(), row.getValue());
+                loaded.read(row.getKey(), row.getValue());
             } catch (IOException e) {
                 throw new IOException(
                         "bucket cluster, key "
@@ -129,7 +134,7 @@ public final class CatalogStore implements ExtensionChange {
                         e);
             }
         }
-        return read;
+        return loaded;
     }
 
     @Override
@@ -142,46 +147,47 @@ public final class CatalogStore implements ExtensionChange {
                     stamped.change() instanceof CatalogChange.Copy copy
                             && adopt(copy, stamped.serial());
         } catch (IOException e) {
-            // A later release has proposed the change, and this member misses it like any earlier
-            // release.
-            known++;
+            // A member of a later release has proposed a change that this release cannot read.
+            // Count it as missed.
+            knownSerial++;
             writeCounts();
             listener.compared(CatalogChange.Wish.NOTHING);
             throw NameRules.refused("this release cannot apply the change: " + e.getMessage());
         }
-        boolean isAhead = serial > stamped.serial();
+        boolean isAheadOfProposer = serial > stamped.serial();
         serial++;
-        known = Math.max(known, stamped.serial()) + 1;
+        knownSerial = Math.max(knownSerial, stamped.serial()) + 1;
         writeCounts();
         if (isReplaced) {
             listener.replaced();
         }
-        if (isAhead && stamped.change() instanceof CatalogChange.Compare(CatalogChange.Wish wish)) {
+        if (isAheadOfProposer
+                && stamped.change() instanceof CatalogChange.Compare(CatalogChange.Wish wish)) {
             listener.compared(wish);
         } else if (isBehind()) {
             listener.compared(CatalogChange.Wish.NOTHING);
         }
-        int fences = content.fences().size();
-        AccessPolicy policy = content.policy();
+        int fencesBefore = content.fences().size();
+        AccessPolicy policyBefore = content.policy();
         new CatalogRules(content, members.get()).apply(stamped.change(), serial);
-        boolean isResumed =
+        boolean endsSuspension =
                 isRefusalSuspended
                         && (!content.policy().refusesOlderMembers()
                                 || stamped.change().equals(CatalogChange.Decide.REFUSAL));
-        isRefusalSuspended &= !isResumed;
-        if (isResumed
+        isRefusalSuspended &= !endsSuspension;
+        if (endsSuspension
                 || stamped.change() instanceof CatalogChange.Update
                 || stamped.change() instanceof CatalogChange.Leave
-                || !content.policy().equals(policy)
-                || content.fences().size() < fences) {
+                || !content.policy().equals(policyBefore)
+                || content.fences().size() < fencesBefore) {
             listener.clusterChanged();
         }
     }
 
     /**
      * Replaces the catalog with a copy, if this member needs it, and returns whether it did. If the
-     * log has entries between the making of the copy and the copy itself, this member remains
-     * behind.
+     * catalog has changed between the making of the copy and its entry in the log, this member
+     * remains behind.
      */
     private boolean adopt(CatalogChange.Copy copy, long copySerial) throws IOException {
         if (copySerial <= serial && !(copy.isBest() && isBehind())) {
@@ -194,21 +200,21 @@ public final class CatalogStore implements ExtensionChange {
         copy.rows().forEach(rows::put);
         serial = copySerial;
         if (copy.isBest()) {
-            known = copySerial;
+            knownSerial = copySerial;
         }
         return true;
     }
 
     private void writeCounts() {
-        rows.put(COUNTS, new CatalogEncoding.Out().numbers(serial, known).bytes());
+        rows.put(COUNTS, new CatalogEncoding.Out().numbers(serial, knownSerial).bytes());
     }
 
-    /** The content of an entry that makes this change. */
+    /** Returns the bytes to propose for this change. */
     public ByteString encode(CatalogChange change) {
         return CatalogEncoding.encode(new CatalogEncoding.Stamped(serial(), change));
     }
 
-    /** The content of an entry with a copy of the whole catalog. */
+    /** Returns the bytes to propose for a {@link CatalogChange.Copy} of the whole catalog. */
     public ByteString encodeCopy(boolean isBest) throws IOException {
         // The count is read together with the rows, which the apply loop may be changing.
         Map<String, ByteString> all = new TreeMap<>(rows.all());
@@ -218,7 +224,7 @@ public final class CatalogStore implements ExtensionChange {
                 new CatalogEncoding.Stamped(count, new CatalogChange.Copy(all, isBest)));
     }
 
-    /** The keyspace that a creation would add now. Changes nothing. */
+    /** Checks a creation, and returns the keyspace that it would add now. Changes nothing. */
     public synchronized Keyspace preview(CatalogChange.Create change) throws RefusedException {
         return new CatalogRules(content, members.get()).admit(change);
     }
@@ -241,9 +247,10 @@ public final class CatalogStore implements ExtensionChange {
     }
 
     /**
-     * Lets older members in until the cluster decides again to refuse them. An older release keeps
-     * the stored policy as it is, so after a return to one, that may say "refuse" in a cluster
-     * whose other members are all older. The member would cut itself off.
+     * Lets older members in until the cluster decides again to refuse them. An older release leaves
+     * the stored policy as it is. So if the cluster has gone back to such a release, the policy may
+     * still say "refuse", and the first member to be upgraded again would cut itself off from all
+     * others.
      */
     public synchronized void suspendRefusal() {
         isRefusalSuspended = content.policy().refusesOlderMembers();
@@ -281,16 +288,16 @@ public final class CatalogStore implements ExtensionChange {
 
     /** Whether this copy is known to have missed entries. */
     public synchronized boolean isBehind() {
-        return known > serial;
+        return knownSerial > serial;
     }
 
-    /** How many entries this copy has seen. */
+    /** How many of the catalog's entries this copy has applied or refused. */
     public synchronized long serial() {
         return serial;
     }
 
     /**
-     * The catalog that some rows describe, such as those in a backup.
+     * Decodes a catalog from its rows, such as those in a backup.
      *
      * @param stored the rows by their keys, without {@link CatalogRows#PREFIX}
      */
@@ -300,7 +307,7 @@ public final class CatalogStore implements ExtensionChange {
                         CatalogRows.of(() -> {
                             throw new IllegalStateException("reading changes no row");
                         }),
-                        0,
+                        /* homeId= */ 0,
                         _ -> {});
         for (Map.Entry<String, ByteString> row : stored.entrySet()) {
             if (!row.getKey().equals(COUNTS)) {

@@ -37,7 +37,7 @@ public record ClientRoute(Kind kind, String name) {
         return kind.of(address).contains(name);
     }
 
-    /** Its key in {@link Catalog#fences}, such as {@code port 2479}. */
+    /** Returns this route's key in {@link Catalog#fences}, such as {@code port 2479}. */
     public String key() {
         return kind.text + name;
     }

@@ -11,9 +11,11 @@ import java.util.stream.Collectors;
  *
  * @param clusterId identifies the group for good; it is never used again
  * @param founderId the member that began the group as its only voter
- * @param assignments for each member that has an assignment, by its ID, the ID of its current
- *     replica. Once the keyspace has expired: the members that have yet to delete its files
- * @param keepUntilMillis when a deleted keyspace loses its files; otherwise 0
+ * @param assignments maps the ID of each member that has a replica to the ID of its current
+ *     replica. Once the keyspace has expired, the keys are the members that have yet to delete its
+ *     files
+ * @param keepUntilMillis the time at which a deleted keyspace loses its files; 0 if it is not
+ *     deleted, or has expired
  */
 public record Keyspace(
         String name,
@@ -38,12 +40,12 @@ public record Keyspace(
     /**
      * The facts about a keyspace's past that a restore or an undelete needs.
      *
-     * @param wasActive whether its creation has ended
+     * @param wasActive whether its creation has succeeded
      * @param keepReplacedMillis how long the keyspace that it replaces keeps its files
      * @param isOrphan whether the main store was restored without this keyspace's replicas
      * @param learners the members with an assignment that were learners when it was last deleted
-     * @param unconfirmed the members with an assignment that may have no vote, until their {@link
-     *     CatalogChange.Vote}
+     * @param unconfirmed the members with an assignment whose replicas may have no vote. A {@link
+     *     CatalogChange.Vote} takes a member out of this set
      */
     public record Origin(
             boolean wasActive,
@@ -61,7 +63,7 @@ public record Keyspace(
         assignments = Map.copyOf(assignments);
     }
 
-    /** A keyspace of this cluster that replaces no other one. */
+    /** Creates the record of a keyspace that is not an orphan, and replaces no other keyspace. */
     public Keyspace(
             String name,
             long clusterId,
@@ -80,12 +82,18 @@ public record Keyspace(
                 founderId,
                 assignments,
                 keepUntilMillis,
-                new Origin(state != State.CREATING, 0, false, Set.of(), Set.of()));
+                new Origin(
+                        /* wasActive= */ state != State.CREATING,
+                        /* keepReplacedMillis= */ 0,
+                        /* isOrphan= */ false,
+                        /* learners= */ Set.of(),
+                        /* unconfirmed= */ Set.of()));
     }
 
     /**
-     * Whether its record comes from a snapshot from which the main store was restored. No replica
-     * of it will ever run here. It can be restored or deleted.
+     * Whether the main store was restored from a snapshot that lists this keyspace, but without the
+     * keyspace's data. No replica of an orphan will ever run in this cluster. An operator can
+     * restore or delete it.
      */
     public boolean isOrphan() {
         return origin.isOrphan();
@@ -171,9 +179,9 @@ public record Keyspace(
                 State.ACTIVE,
                 address,
                 quotaBytes,
-                Collections.min(members),
-                members.stream().collect(Collectors.toMap(id -> id, id -> id)),
-                0);
+                /* founderId= */ Collections.min(members),
+                /* assignments= */ members.stream().collect(Collectors.toMap(id -> id, id -> id)),
+                /* keepUntilMillis= */ 0);
     }
 
     Keyspace with(Map<Long, Long> newAssignments) {

@@ -10,7 +10,10 @@ import java.util.regex.Pattern;
 
 /** Checks the names of keyspaces, and their ports, server names and client names. */
 public final class NameRules {
-    /** Keeps a copy of the whole catalog small enough for one entry. */
+    /**
+     * The limit for all names in one address. It keeps a copy of the whole catalog small enough for
+     * one log entry.
+     */
     private static final int ADDRESS_BYTES_MAX = 1024;
 
     private static final int PORT_MAX = 65_535;
@@ -83,7 +86,10 @@ public final class NameRules {
         return bytes;
     }
 
-    /** Refuses an address if a connection could mean both it and the other one. */
+    /**
+     * Refuses {@code wanted} if a connection could match both it and {@code other}, which is the
+     * address of the store named {@code owner}.
+     */
     public static void checkApart(Address wanted, Address other, String owner)
             throws RefusedException {
         if (wanted.port() != 0 && wanted.port() == other.port()) {
@@ -108,6 +114,10 @@ public final class NameRules {
         }
     }
 
+    /**
+     * Whether the address has neither a port nor a server name, so that only a client name could
+     * select it.
+     */
     static boolean hasOnlyClientNames(Address address) {
         return address.port() == 0 && address.serverNames().isEmpty();
     }

@@ -1,9 +1,10 @@
 package dev.plinth.keyspaces.catalog;
 
 /**
- * The raft IDs of replicas. A member's first replica of a keyspace has the member's own ID. One
- * that has lost its files must not vote under that ID again, so its successor differs in the upper
- * bits. The lower bits tell the network where a replica is.
+ * Derives the raft IDs of replicas from the IDs of their members. A member's first replica of a
+ * keyspace has the member's own ID. A replica that has lost its files has forgotten its votes, and
+ * must not vote under that ID again. So its successor differs in the upper 16 bits. The lower 48
+ * bits tell the network on which member a replica is.
  */
 public final class ReplicaIds {
     private static final int MEMBER_BITS = 48;

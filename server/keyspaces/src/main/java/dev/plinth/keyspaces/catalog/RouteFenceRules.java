@@ -11,8 +11,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Begins and ends each {@link RouteFence}. The owner of a route is the store that it leads to: a
- * keyspace's cluster ID, {@code MAIN} or {@code NOBODY}.
+ * Begins and ends each {@link RouteFence}, which blocks a route until all members have confirmed
+ * that it has moved to another store. A route is a port, a server name or a client name. Its owner
+ * is the store that it leads to, given as a keyspace's cluster ID, {@code MAIN} or {@code NOBODY}.
  *
  * @param members the IDs of all members
  */
@@ -50,6 +51,7 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
     void fenceMoved(Map<ClientRoute, Long> before, long serial) {
         before.forEach((route, former) -> {
             long owner = owner(route);
+            // A restore changes the cluster ID, but keeps the lineage, and so moves no route.
             if (owner != NOBODY && !Lineage.isSame(owner, former)) {
                 content.setFence(route.key(), new RouteFence(serial, members));
             }
@@ -58,7 +60,9 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
 
     /**
      * Returns the owner of a route. A deleted keyspace still owns the routes that no other store
-     * has. Undeleting it then moves no route, and needs only a quorum instead of all members.
+     * has. Undeleting it then moves no route, and needs only a quorum instead of all members. Among
+     * keyspaces that share a client name, one without a port or server name comes first. If
+     * different keyspaces remain, nobody owns the route.
      */
     private long owner(ClientRoute route) {
         if (route.isIn(content.main())) {
@@ -79,6 +83,7 @@ record RouteFenceRules(CatalogContent content, Set<Long> members) {
                 : NOBODY;
     }
 
+    /** Returns the preferred keyspaces, or all if none is preferred. */
     private static List<Keyspace> prefer(List<Keyspace> all, Predicate<Keyspace> isPreferred) {
         List<Keyspace> some = all.stream().filter(isPreferred).toList();
         return some.isEmpty() ? all : some;

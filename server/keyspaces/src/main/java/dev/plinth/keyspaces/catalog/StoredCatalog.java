@@ -31,11 +31,12 @@ public final class StoredCatalog {
      * @param root the root bucket of the database
      */
     public static Catalog read(Bucket root) throws IOException {
-        return load(root, 0).catalog();
+        return load(root, /* homeId= */ 0).catalog();
     }
 
     /**
-     * The keyspaces that are not deleted, by name. During a restore, that is the one that serves.
+     * Returns the keyspaces that are not deleted, sorted by name. Of the two that share a name
+     * during a restore, it returns the active one.
      */
     public static List<Keyspace> live(Catalog catalog) {
         return catalog.keyspaces().stream()
@@ -45,10 +46,13 @@ public final class StoredCatalog {
     }
 
     /**
-     * Gives the catalog to a restored cluster. Keyspaces without a successor become orphans.
+     * Rewrites the catalog in {@code root} for a restored cluster. The record of each restored
+     * keyspace gets its new cluster ID. The other keyspaces become orphans, which have no replicas
+     * until an operator restores them.
      *
      * @param homeId the cluster ID of the restored main store
-     * @param members each has a replica of each successor, under its own ID
+     * @param members the IDs of the restored cluster's members. Each gets a replica of each
+     *     restored keyspace, whose replica ID is the member's ID
      * @param successors the new cluster IDs of the restored keyspaces, by their old ones
      */
     public static void restore(
@@ -64,9 +68,10 @@ public final class StoredCatalog {
                 content.remove(each.clusterId());
                 content.put(each.restoredAs(successor, members));
             } else if (each.state() == State.CREATING) {
-                // Nobody will end this creation, and it would block a restore under its name.
+                // Nobody will end this creation, and it would block a restore under its name. So
+                // make the orphan active, or drop it if an active keyspace has that name.
                 if (each.equals(before.byName(each.name()))) {
-                    content.put(each.with(State.ACTIVE, 0));
+                    content.put(each.with(State.ACTIVE, /* newKeepUntilMillis= */ 0));
                 } else {
                     content.remove(each.clusterId());
                 }
@@ -75,12 +80,12 @@ public final class StoredCatalog {
     }
 
     private static CatalogStore load(Bucket root, long homeId) throws IOException {
-        ClusterView nobody = new ClusterView(new TreeMap<>(), Set.of(), null, null);
+        ClusterView noMembers = new ClusterView(new TreeMap<>(), Set.of(), null, null);
         CatalogStore store =
                 new CatalogStore(
                         new Rows(root.bucket(SchemaBucket.CLUSTER.nameBytes())),
                         homeId,
-                        () -> nobody,
+                        () -> noMembers,
                         new NoListener());
         store.load();
         return store;

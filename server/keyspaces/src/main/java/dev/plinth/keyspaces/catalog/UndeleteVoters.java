@@ -9,11 +9,11 @@ import java.util.function.LongPredicate;
  *
  * @param all the number of replicas that the group may count as voters. A replica that can run but
  *     may have no vote is left out, because it would only help
- * @param able the number of those that are known to have a vote, and can run
+ * @param able the number of replicas that are known to have a vote, and can run
  */
 public record UndeleteVoters(int all, int able) {
     /**
-     * Counts the assignments of a deleted keyspace.
+     * Counts the voters among the replicas that the catalog lists for a deleted keyspace.
      *
      * @param canRun whether the member with this ID could run its replica again
      */
@@ -30,7 +30,8 @@ public record UndeleteVoters(int all, int able) {
                 all++;
                 able++;
             } else if (keyspace.assignments().getOrDefault(member, member) != member) {
-                // The group may still count the replica that this one replaces.
+                // This replica may have no vote. Its ID is not the member's, so it replaces an
+                // earlier replica, which the group may still count as a voter.
                 all++;
             }
         }

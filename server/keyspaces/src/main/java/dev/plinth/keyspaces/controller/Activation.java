@@ -14,30 +14,39 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the catalog which replicas of one keyspace are voters. For a new keyspace, it proposes the
- * activation once the replicas vote, or the deletion if the creation can never finish. For an
- * active keyspace, it confirms this member's vote, on which a later undelete relies.
+ * Tells the catalog which replicas of one keyspace are voters of its raft group. The group begins
+ * with one voter, on the member that creates the keyspace: the <em>founder</em>. For a new
+ * keyspace, this class proposes the activation once the replicas vote, or the deletion if the
+ * creation can never finish. For an active keyspace, it confirms this member's vote, on which a
+ * later undelete relies.
  */
 final class Activation {
     /**
      * How long the other members wait before they propose the activation. The founder proposes it
      * at once, but may have stopped.
      */
-    private static final long DEPUTY_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long NON_FOUNDER_WAIT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /** How long a restore waits for the last voters before it ends without them. */
-    private static final long ABSENT_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long MISSING_VOTERS_WAIT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /**
      * How long a creation may go on after its founder or most of its voters have left the cluster.
      */
     private static final long ABANDONED_NANOS = TimeUnit.MINUTES.toNanos(1);
 
+    /** How long the members keep the files of a creation that was given up. */
     private static final long KEEP_MILLIS = TimeUnit.HOURS.toMillis(24);
 
     private final ControllerContext context;
     private final PendingOperations operations;
+
+    /** Since when the group has had enough voters for the activation; null if it has too few. */
     private @Nullable Long completeSinceNanos;
+
+    /**
+     * Since when the founder or most voters have been gone from the cluster; null if they are not.
+     */
     private @Nullable Long abandonedSinceNanos;
 
     Activation(ControllerContext context, PendingOperations operations) {
@@ -45,7 +54,10 @@ final class Activation {
         this.operations = operations;
     }
 
-    /** The voters of the cluster that are no voters of the group yet. */
+    /**
+     * Returns the voters of the cluster that are not leaving it, and whose replicas are not yet
+     * voters of the group.
+     */
     static List<ClusterMember> missing(
             ControllerContext context, Keyspace keyspace, GroupView group) {
         return context.main().members().list().stream()
@@ -59,12 +71,16 @@ final class Activation {
     /**
      * Activates a keyspace that is being created, or gives its creation up, if it is time for that.
      * Returns whether it has proposed a change.
+     *
+     * @param replica null unless this member's replica runs
+     * @param isDefective whether this member's replica needs a repair
      */
     boolean step(Keyspace keyspace, @Nullable Replica replica, boolean isDefective) {
         if (keyspace.state() != Keyspace.State.CREATING || !context.catalogSync().isCurrent()) {
             return false;
         }
         boolean isFounder = keyspace.founderId() == context.memberId();
+        // Null until the replica has caught up and announced itself in its group.
         List<ClusterMember> missing =
                 replica != null && replica.isAnnounced()
                         ? missing(context, keyspace, context.state().group(replica))
@@ -75,7 +91,9 @@ final class Activation {
                 && keepsMajority(replica)) {
             completeSinceNanos = completeSinceNanos == null ? operations.now() : completeSinceNanos;
             long waitNanos =
-                    (isFounder ? 0 : DEPUTY_NANOS) + (missing.isEmpty() ? 0 : ABSENT_NANOS);
+                    (isFounder ? 0 : NON_FOUNDER_WAIT_NANOS)
+                            + (missing.isEmpty() ? 0 : MISSING_VOTERS_WAIT_NANOS);
+            // If the time is not over, isOver sets a timer, so that this method is called again.
             if (!operations.isOver(completeSinceNanos + waitNanos)) {
                 return false;
             }
@@ -102,10 +120,10 @@ final class Activation {
      * leader.
      */
     private boolean keepsMajority(Replica replica) {
-        return hasMajority(context.state().group(replica), staying());
+        return hasMajority(context.state().group(replica), stayingMemberIds());
     }
 
-    private Set<Long> staying() {
+    private Set<Long> stayingMemberIds() {
         return context.main().members().members().keySet().stream()
                 .filter(id -> !context.store().isLeaving(id))
                 .collect(Collectors.toSet());
@@ -114,9 +132,10 @@ final class Activation {
     /**
      * Whether this is a restore that may end without the missing members. A restore needs only most
      * voters, and the others join its group when they are back. But it waits for a member that has
-     * an assignment, because the catalog then counts on its vote.
+     * an assignment (a replica ID in the catalog), because the catalog then counts on its vote.
      */
     private boolean mayEndWithout(List<ClusterMember> missing, Keyspace keyspace) {
+        // This is a restore if an active keyspace already has the same name.
         Keyspace serving = context.store().catalog().byName(keyspace.name());
         int staying =
                 (int)
@@ -138,12 +157,14 @@ final class Activation {
     void confirmVote(Keyspace keyspace, Replica replica) {
         Set<Long> members = context.main().members().members().keySet();
         boolean isUnconfirmed = keyspace.origin().unconfirmed().contains(context.memberId());
+        // A Vote is needed only if this member's vote is unconfirmed, or a former member still has
+        // an assignment.
         if ((!isUnconfirmed && members.containsAll(keyspace.assignments().keySet()))
                 || !replica.isAnnounced()) {
             return;
         }
         GroupView group = context.state().group(replica);
-        Set<Long> staying = staying();
+        Set<Long> staying = stayingMemberIds();
         if ((isUnconfirmed || group.leaderId() == replica.id())
                 && group.voters().contains(replica.id())
                 && group.voters().stream().allMatch(id -> isOnAny(id, staying))) {
@@ -157,9 +178,9 @@ final class Activation {
     }
 
     /**
-     * Whether the founder or most voters of the group left the cluster too long ago. That can
-     * happen because a keyspace that is being created does not keep the cluster from removing
-     * members.
+     * Whether the founder or most voters of the group have been gone from the cluster for {@link
+     * #ABANDONED_NANOS}. That can happen because a keyspace that is being created does not keep the
+     * cluster from removing members.
      */
     private boolean isAbandoned(Keyspace keyspace, @Nullable Replica replica) {
         Set<Long> members = context.main().members().members().keySet();

@@ -7,13 +7,14 @@ import java.util.concurrent.TimeUnit;
  */
 final class Backoff {
     private static final long FIRST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    private static final long LAST_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final long MAX_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private long nextNanos = FIRST_NANOS;
 
+    /** Returns the pause before this retry, and doubles the following one. */
     long next() {
         long nanos = nextNanos;
-        nextNanos = Math.min(LAST_NANOS, 2 * nanos);
+        nextNanos = Math.min(MAX_NANOS, 2 * nanos);
         return nanos;
     }
 

@@ -12,18 +12,27 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Finds out whether this member's catalog has missed entries, and sends copies to members that
- * have. {@link CatalogStore} explains how counts of entries show that. A member compares its count
- * with those of the others after its start and after a snapshot. The others also propose their
- * counts whenever a member has started, because a member that has missed all entries runs no
+ * Finds out whether this member's catalog has missed log entries, and sends copies to members that
+ * have. A member misses entries while it runs an earlier release, for example. Each catalog counts
+ * the entries that it has seen ({@link CatalogStore#serial}), and each entry carries the count of
+ * its proposer. So a member that applies an entry with a higher count than its own learns that it
+ * is <em>behind</em>.
+ *
+ * <p>A member proposes its count after its start and after a snapshot. The others also propose
+ * their counts whenever a member has started, because a member that has missed all entries runs no
  * controller, and so would not ask.
  */
 final class CatalogSync {
-    /** Time for the others to say that this member is behind. */
+    /** How long the other members get, after a check, to say that this member is behind. */
     static final long SETTLE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    private static final long COPY_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final int WISHES_BEFORE_SURVEY = 3;
+    /**
+     * The shortest pause between two requests for a copy, and the longest pause after any other
+     * failed step.
+     */
+    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final int COPY_REQUESTS_BEFORE_SURVEY = 3;
 
     private final ControllerState state;
     private final CatalogStore store;
@@ -33,13 +42,21 @@ final class CatalogSync {
     private final Clock clock;
     private final Log log;
     private final Backoff backoff = new Backoff();
+
+    /** Whether a proposal, a survey or a pause is under way. */
     private boolean isBusy;
+
     private boolean needsCheck = true;
     private boolean isChecked;
     private long checkedNanos;
+
+    /** Whether this member has yet to propose its count, for a member that may be behind. */
     private boolean owesCount;
+
+    /** Whether another member has asked for a copy that this one has yet to propose. */
     private boolean owesCopy;
-    private int wishes;
+
+    private int copyRequests;
 
     CatalogSync(ControllerState state, CatalogPeers peers, TaskQueue tasks, Clock clock, Log log) {
         this.state = state;
@@ -51,16 +68,25 @@ final class CatalogSync {
         this.log = log;
     }
 
-    /** Whether the catalog has all that this member's earlier processes have ever acted on. */
+    /**
+     * Whether the catalog contains every change on which an earlier process of this member may have
+     * acted.
+     */
     boolean isCurrent() {
         return isChecked && !store.isBehind();
     }
 
-    /** Whether the others have had time to object, too. */
+    /**
+     * Whether the catalog is current, and the other members have also had time to say that it is
+     * behind.
+     */
     boolean isSettled() {
         return isCurrent() && clock.monotonicNanos() - checkedNanos >= SETTLE_NANOS;
     }
 
+    /**
+     * Handles the events of one turn of the controller, and starts at most one proposal or survey.
+     */
     void turn(Set<ControllerEvents.Kind> events) {
         if (events.contains(ControllerEvents.Kind.REPLACED)) {
             needsCheck = true;
@@ -74,34 +100,41 @@ final class CatalogSync {
             return;
         }
         if (store.isBehind()) {
-            wish();
+            requestCopy();
             return;
         }
-        if (wishes > 0) {
-            wishes = 0;
+        if (copyRequests > 0) {
+            copyRequests = 0;
             log.info("the list of keyspaces is complete again");
         }
         if (owesCopy) {
             // A failure needs no retry, because a member that still needs the copy asks again.
             owesCopy = false;
-            await(main.propose(copy(false)), () -> {}, () -> {});
+            await(
+                    main.propose(encodeCopy(/* isBest= */ false)),
+                    /* done= */ () -> {},
+                    /* failed= */ () -> {});
         } else if (needsCheck) {
             check();
         } else if (owesCount && store.serial() > 0) {
             owesCount = false;
-            await(compare(CatalogChange.Wish.NOTHING), () -> {}, () -> owesCount = true);
+            await(proposeCount(CatalogChange.Wish.NOTHING), () -> {}, () -> owesCount = true);
         }
     }
 
-    /** Asks the other members to object if they have applied more entries than this one. */
+    /**
+     * Proposes this member's count, and asks the members that have a higher one to propose theirs.
+     */
     private void check() {
         needsCheck = false;
-        // A cluster that has never had a keyspace gets no entry.
+        // If the cluster has never had a keyspace, only catch up, so that its log gets no entry of
+        // the catalog.
         boolean isNew = store.serial() == 0;
         owesCount = false;
         await(
-                isNew ? main.catchUp() : compare(CatalogChange.Wish.COMPARISON),
+                isNew ? main.catchUp() : proposeCount(CatalogChange.Wish.COMPARISON),
                 () -> {
+                    // If a snapshot has replaced the catalog meanwhile, another check is needed.
                     isChecked = !needsCheck;
                     checkedNanos = clock.monotonicNanos();
                 },
@@ -110,27 +143,28 @@ final class CatalogSync {
 
     /**
      * Asks for a copy of the catalog. Every fourth time, it checks instead whether any member has a
-     * better one.
+     * more complete one.
      */
-    private void wish() {
-        if (wishes++ == 0) {
+    private void requestCopy() {
+        if (copyRequests++ == 0) {
             log.warn("this member has missed changes of the list of keyspaces; asking for a copy");
+            // Let the listeners see that this member is behind. No replica has changed.
             state.announce(Set.of());
         }
         isBusy = true;
         CompletionStage<Void> asked =
-                wishes % (WISHES_BEFORE_SURVEY + 1) == 0
-                        ? CatalogSurvey.make(main, peers, 0)
+                copyRequests % (COPY_REQUESTS_BEFORE_SURVEY + 1) == 0
+                        ? CatalogSurvey.make(main, peers, /* clusterId= */ 0)
                                 .thenAccept(survey -> tasks.post(() -> offerIfBest(survey)))
-                        : compare(CatalogChange.Wish.COPY);
+                        : proposeCount(CatalogChange.Wish.COPY);
         Runnable pause =
-                () -> tasks.after(Math.max(COPY_NANOS, backoff.next()), () -> isBusy = false);
+                () -> tasks.after(Math.max(PAUSE_NANOS, backoff.next()), () -> isBusy = false);
         tasks.then(asked, _ -> pause.run(), _ -> pause.run());
     }
 
     /**
-     * Proposes this member's catalog for all, if no member has applied more entries. The members
-     * that had the missing changes may have left the cluster.
+     * Proposes that all members adopt this member's catalog, if all have responded and none has
+     * seen more entries. The members that had the missing changes may have left the cluster.
      */
     private void offerIfBest(CatalogSurvey survey) {
         long serial = store.serial();
@@ -138,15 +172,15 @@ final class CatalogSync {
                 && survey.silences().isEmpty()
                 && survey.reports().stream().allMatch(report -> report.serial() <= serial)) {
             log.warn("no member has the missed changes of the list of keyspaces; they are lost");
-            var _ = main.propose(copy(true));
+            var _ = main.propose(encodeCopy(/* isBest= */ true));
         }
     }
 
-    private CompletionStage<Void> compare(CatalogChange.Wish wish) {
+    private CompletionStage<Void> proposeCount(CatalogChange.Wish wish) {
         return main.propose(store.encode(new CatalogChange.Compare(wish)));
     }
 
-    private ByteString copy(boolean isBest) {
+    private ByteString encodeCopy(boolean isBest) {
         try {
             return store.encodeCopy(isBest);
         } catch (IOException e) {
@@ -154,6 +188,10 @@ final class CatalogSync {
         }
     }
 
+    /**
+     * Starts nothing else until the stage has completed, and then runs {@code done}, or runs {@code
+     * failed} and pauses.
+     */
     private void await(CompletionStage<Void> stage, Runnable done, Runnable failed) {
         isBusy = true;
         tasks.then(
@@ -166,7 +204,7 @@ final class CatalogSync {
                 _ -> {
                     failed.run();
                     // The quorum may be back at any moment, and new replicas wait for this.
-                    tasks.after(Math.min(COPY_NANOS, backoff.next()), () -> isBusy = false);
+                    tasks.after(Math.min(PAUSE_NANOS, backoff.next()), () -> isBusy = false);
                 });
     }
 }

@@ -13,7 +13,9 @@ import java.util.function.LongConsumer;
  *
  * @param files limits the concurrent work on the replicas' files
  * @param surveys limits the concurrent surveys, which many keyspaces may need at once
- * @param enqueue makes the controller look at a keyspace in this turn
+ * @param starts limits the concurrent starts of replicas
+ * @param enqueue makes the controller look at the keyspace with this cluster ID, in the current
+ *     turn
  */
 record ControllerContext(
         ControllerState state,
@@ -52,12 +54,17 @@ record ControllerContext(
     /** Whether the catalog assigns this member a later replica than this one. */
     boolean isOutdated(long replicaId, Keyspace keyspace) {
         long member = memberId();
+        // A member's first replica has the member's own ID, so that ID stands in for a missing
+        // assignment.
         return ReplicaIds.generation(replicaId, member)
                 < ReplicaIds.generation(
                         keyspace.assignments().getOrDefault(member, member), member);
     }
 
-    /** The time after which a keyspace that is deleted now loses its files. */
+    /**
+     * Returns the wall-clock time after which a keyspace that is deleted now loses its files. The
+     * sum cannot overflow.
+     */
     long keepUntil(long keepMillis) {
         long now = clock().wallMillis();
         return now + Math.clamp(keepMillis, 0, Long.MAX_VALUE - now);

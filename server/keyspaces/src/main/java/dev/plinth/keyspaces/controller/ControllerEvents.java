@@ -16,18 +16,34 @@ public final class ControllerEvents implements CatalogStore.Listener {
      * The events that concern no single keyspace. Each is set by one of the listener methods below.
      */
     enum Kind {
+        /** The whole catalog was loaded or replaced. */
         REPLACED,
+
+        /**
+         * A part of the catalog has changed that belongs to no keyspace, such as the access policy.
+         */
         CLUSTER,
+
+        /** A member was added, changed or removed, or has started. */
         MEMBERS,
+
+        /**
+         * Another member, whose catalog has seen fewer entries, asks for this catalog's count of
+         * entries.
+         */
         COMPARISON_WANTED,
+
+        /**
+         * Another member, whose catalog has seen fewer entries, asks for a copy of this catalog.
+         */
         COPY_WANTED
     }
 
     /**
      * The events of one turn.
      *
-     * @param records keyspaces that have changed in the catalog
-     * @param replicas keyspaces whose replica has changed here
+     * @param records the cluster IDs of the keyspaces that have changed in the catalog
+     * @param replicas the cluster IDs of the keyspaces whose replica on this member has changed
      */
     record Batch(Set<Kind> kinds, Set<Long> records, Set<Long> replicas) {
         Batch() {
@@ -43,8 +59,8 @@ public final class ControllerEvents implements CatalogStore.Listener {
     private volatile Runnable waker = () -> {};
 
     /**
-     * Sets the action that each event runs to wake or start the controller. It may run on the apply
-     * loop, and must not block.
+     * Sets the action that each event runs to wake or start the controller. It also runs once now,
+     * for earlier events. It may run on the apply loop, and must not block.
      */
     public void wakeWith(Runnable newWaker) {
         waker = newWaker;
@@ -77,7 +93,7 @@ public final class ControllerEvents implements CatalogStore.Listener {
         add(Kind.CLUSTER);
     }
 
-    /** A member was added, changed or removed, or has started. */
+    /** Notes that a member was added, changed or removed, or has started. */
     public void membersChanged() {
         add(Kind.MEMBERS);
     }
@@ -90,6 +106,8 @@ public final class ControllerEvents implements CatalogStore.Listener {
     @Override
     public void compared(CatalogChange.Wish wish) {
         switch (wish) {
+            // Nobody wants an answer, but this member may have learned that its own catalog is
+            // behind.
             case NOTHING -> wake();
             case COMPARISON -> add(Kind.COMPARISON_WANTED);
             case COPY -> add(Kind.COPY_WANTED);

@@ -31,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * before a controller has started, and then has no replicas.
  */
 public final class ControllerState implements LocalKeyspaces {
+    /** The reason why a change is refused while this member's catalog has missed entries. */
     static final String BEHIND =
             "this member has missed changes of the list of keyspaces while it ran an earlier release,"
                     + " and is fetching them; try again, or use another member";
@@ -38,30 +39,40 @@ public final class ControllerState implements LocalKeyspaces {
     private final CatalogStore store;
     private final MainStore main;
     private final Clock clock;
-    private final Function<Replica, GroupView> groups;
+    private final Function<Replica, GroupView> groupViewOf;
     private final Map<Long, Replica> replicas = new ConcurrentHashMap<>();
+
+    /** Why a replica does not serve, by cluster ID. */
     private final Map<Long, String> troubles = new ConcurrentHashMap<>();
+
+    /**
+     * What a check has found out about this member's files of each deleted keyspace, by cluster ID.
+     */
     private final Map<Long, FileState> deletedFiles = new ConcurrentHashMap<>();
+
     private final StartDemands demands = new StartDemands();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final List<LongConsumer> replicaListeners = new CopyOnWriteArrayList<>();
     private volatile LongPredicate starting = _ -> false;
     private volatile List<String> olderMembers = List.of();
-    private volatile Supplier<CompletionStage<Void>> ports =
+    private volatile Supplier<CompletionStage<Void>> awaitRouting =
             () -> CompletableFuture.completedStage(null);
 
     /**
-     * Creates the view of a member.
+     * Creates the state of a member that runs no replicas yet.
      *
-     * @param groups reads a replica's view of its group: {@link GroupView#of}, except in tests with
-     *     fake replicas
+     * @param groupViewOf reads a replica's view of its group: {@link GroupView#of}, except in tests
+     *     with fake replicas
      */
     public ControllerState(
-            CatalogStore store, MainStore main, Clock clock, Function<Replica, GroupView> groups) {
+            CatalogStore store,
+            MainStore main,
+            Clock clock,
+            Function<Replica, GroupView> groupViewOf) {
         this.store = store;
         this.main = main;
         this.clock = clock;
-        this.groups = groups;
+        this.groupViewOf = groupViewOf;
     }
 
     @Override
@@ -104,6 +115,7 @@ public final class ControllerState implements LocalKeyspaces {
         return starting.test(clusterId);
     }
 
+    /** Sets the test with which {@link #isStarting} answers for a cluster ID. */
     void followStarts(LongPredicate isStarting) {
         starting = isStarting;
     }
@@ -165,7 +177,10 @@ public final class ControllerState implements LocalKeyspaces {
         return null;
     }
 
-    /** What this member tells another one that asks about a keyspace, or about none with 0. */
+    /**
+     * Returns this member's answer to another member's survey. A {@code clusterId} of 0 asks about
+     * no keyspace.
+     */
     public CatalogReport report(long clusterId) {
         Replica replica = replicas.get(clusterId);
         boolean serves = replica != null && replica.isAnnounced() && replica.end() == null;
@@ -176,7 +191,7 @@ public final class ControllerState implements LocalKeyspaces {
                 clock.wallMillis(),
                 /* followsPolicy= */ true,
                 deletedFiles.getOrDefault(clusterId, FileState.UNCHECKED),
-                replica != null && serves ? groups.apply(replica) : null);
+                replica != null && serves ? groupViewOf.apply(replica) : null);
     }
 
     /**
@@ -190,16 +205,21 @@ public final class ControllerState implements LocalKeyspaces {
     }
 
     /**
-     * Connects the routing of clients. Call this before the controller's first turn.
+     * Sets how the controller waits for the routing of clients. Call this before the controller's
+     * first turn.
      *
-     * @param settled completes when the open connections follow the catalog as it is then
+     * @param settled returns a stage that completes when the open connections are routed by the
+     *     current catalog
      */
     public void routeWith(Supplier<CompletionStage<Void>> settled) {
-        ports = settled;
+        awaitRouting = settled;
     }
 
+    /**
+     * Returns a stage that completes when the open connections are routed by the current catalog.
+     */
     CompletionStage<Void> portsSettled() {
-        return ports.get();
+        return awaitRouting.get();
     }
 
     StartDemands demands() {
@@ -215,13 +235,15 @@ public final class ControllerState implements LocalKeyspaces {
     }
 
     GroupView group(Replica replica) {
-        return groups.apply(replica);
+        return groupViewOf.apply(replica);
     }
 
+    /** Records the running replica of a keyspace; null removes it. */
     void setReplica(long clusterId, @Nullable Replica replica) {
         replicas.compute(clusterId, (_, _) -> replica);
     }
 
+    /** Records why a replica does not serve; null removes the reason. */
     void setTrouble(long clusterId, @Nullable String trouble) {
         troubles.compute(clusterId, (_, _) -> trouble);
     }

@@ -16,11 +16,15 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One call that creates or restores a keyspace. It makes the files and gets them into the catalog.
- * Each member's {@link ReplicaReconciler} does the rest, and also cleans up after a failure, so
- * nothing depends on this object after a crash.
+ * Carries out one operator's call that creates or restores a keyspace. It makes the files of the
+ * first replica, and adds the keyspace to the catalog. Each member's {@link ReplicaReconciler} does
+ * the rest, and also cleans up after a failure, so nothing depends on this object after a crash.
  */
 final class Creation {
+    /**
+     * How long the call waits for the keyspace to serve once its files are made, besides the time
+     * for transfers. The creation goes on after the call has failed.
+     */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /**
@@ -30,9 +34,11 @@ final class Creation {
     private static final int TRANSFER_FACTOR = 20;
 
     /**
-     * What the operator wants.
+     * The arguments of the operator's call.
      *
-     * @param keepMillis how long to keep the keyspace that it replaces; null for a new one
+     * @param snapshot the file with the first content; null for an empty keyspace
+     * @param keepMillis for a restore, how long to keep the files of the replaced keyspace; null if
+     *     this is no restore
      */
     record Order(
             String name,
@@ -62,6 +68,10 @@ final class Creation {
         return done.isDone();
     }
 
+    /**
+     * Catches up with the main store, asks the other members for their reports, and goes on in
+     * {@link #check}.
+     */
     void start() {
         context.tasks()
                 .then(
@@ -69,7 +79,9 @@ final class Creation {
                                 .catchUp()
                                 .thenCompose(_ ->
                                         CatalogSurvey.make(
-                                                context.main(), context.host().peers(), 0)),
+                                                context.main(),
+                                                context.host().peers(),
+                                                /* clusterId= */ 0)),
                         this::check,
                         failure ->
                                 fail(
@@ -95,10 +107,14 @@ final class Creation {
             fail("there is no keyspace of that name to restore; create it from the snapshot");
             return;
         }
+        // clusterId was derived from the keyspace that had the name when the call began. An
+        // unrelated one may have taken the name since.
         if (replaced != null && !Lineage.isSame(replaced.clusterId(), clusterId)) {
             fail("nothing was changed, because the keyspace of that name is a new one; try again");
             return;
         }
+        // This member becomes the founder. The time to keep the replaced files is lengthened by as
+        // much as this member's clock lags.
         CatalogChange.Create change =
                 new CatalogChange.Create(
                         order.name(),
@@ -113,8 +129,9 @@ final class Creation {
                                         order.keepMillis(), context.clock().wallMillis()));
         try {
             Keyspace keyspace = context.store().preview(change);
+            // A new keyspace needs a response from every member, and a restore from most voters.
             if (replaced == null ? survey.silences().isEmpty() : hasMajority(survey)) {
-                found(keyspace, change);
+                makeFilesAndPropose(keyspace, change);
             } else {
                 fail(
                         (replaced == null
@@ -140,6 +157,8 @@ final class Creation {
                         .map(CatalogReport::memberId)
                         .filter(voters::contains)
                         .count();
+        // The 1 is this member, which is a voter because the catalog lets no learner create a
+        // keyspace.
         return Quorum.isMajority(others + 1, voters.size());
     }
 
@@ -147,7 +166,7 @@ final class Creation {
      * Makes the first replica's files, and then proposes the keyspace. That may take minutes, so it
      * bypasses the limit on file work, which the other keyspaces need.
      */
-    private void found(Keyspace keyspace, CatalogChange.Create change) {
+    private void makeFilesAndPropose(Keyspace keyspace, CatalogChange.Create change) {
         long startNanos = context.clock().monotonicNanos();
         context.tasks()
                 .then(
@@ -169,6 +188,10 @@ final class Creation {
                         failure -> fail("nothing was changed: " + OperatorRequests.text(failure)));
     }
 
+    /**
+     * Proposes the creation again and again, until the catalog has the keyspace or refuses it, or
+     * the call has ended.
+     */
     private void propose(CatalogChange.Create change) {
         if (isDone() || context.store().get(clusterId) != null) {
             return;
@@ -178,6 +201,8 @@ final class Creation {
                         context.state().change(change),
                         _ -> context.enqueue().accept(clusterId),
                         failure -> {
+                            // The catalog's refusals are UNMAPPED: they have their own text. Other
+                            // errors, such as a timeout, leave the outcome open.
                             if (RefusedException.of(failure).error() == EtcdError.UNMAPPED
                                     && context.store().get(clusterId) == null) {
                                 fail(OperatorRequests.text(failure));
@@ -206,7 +231,10 @@ final class Creation {
         }
     }
 
-    /** How far the creation has come, and what becomes of it without this call. */
+    /**
+     * Describes for the operator how far the creation has come, and what happens to it after the
+     * call has failed.
+     */
     String progress() {
         Keyspace keyspace = context.store().get(clusterId);
         if (keyspace == null) {
@@ -214,10 +242,10 @@ final class Creation {
         }
         Replica replica = context.state().replica(clusterId);
         String trouble = context.state().trouble(clusterId);
-        String here =
+        String notServing =
                 "it does not serve on this member yet" + (trouble == null ? "" : ": " + trouble);
         if (keyspace.state() == Keyspace.State.ACTIVE) {
-            return "the keyspace is active, but " + here;
+            return "the keyspace is active, but " + notServing;
         }
         String missing =
                 replica == null
@@ -231,13 +259,17 @@ final class Creation {
                         ? "it waits for " + missing
                         : replica != null && replica.isAnnounced()
                                 ? "it waits for the main store"
-                                : here;
+                                : notServing;
         return "the keyspace is still being created, and "
                 + cause
                 + "; that goes on until you delete it"
                 + (order.keepMillis() == null ? "" : ", and the old one serves meanwhile");
     }
 
+    /**
+     * Fails the call, unless it has ended, and makes the controller look at the keyspace, which may
+     * have files to clean up.
+     */
     void fail(String reason) {
         if (done.completeExceptionally(RefusedException.unmapped(reason))) {
             context.enqueue().accept(clusterId);

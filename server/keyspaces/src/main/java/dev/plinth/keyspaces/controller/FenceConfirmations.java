@@ -12,12 +12,17 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Confirms each {@link RouteFence} once this member can never act on an earlier catalog again:
- * neither on an open connection, nor after a crash. Only for the controller's turns.
+ * Confirms route fences for this member, and lets an operator's calls wait for the confirmations of
+ * all members. A {@link RouteFence} blocks a port or name that has moved to another store, until
+ * every member has confirmed the move. This member confirms once it can never act on an earlier
+ * catalog again: neither on an open connection, nor after a crash. Only the controller's turns may
+ * use this class.
  */
 final class FenceConfirmations {
+    /** How long an operator's call waits for the confirmations. */
     static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(6);
-    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final long RETRY_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** An operator's call that waits until no route of its address is fenced. */
     private record Call(Address address, CompletableFuture<Void> done) {}
@@ -31,14 +36,22 @@ final class FenceConfirmations {
         this.context = context;
     }
 
+    /**
+     * Starts a confirmation if a fence waits for this member, and completes the calls whose
+     * addresses are no longer fenced.
+     */
     void turn() {
         if (!isBusy && !context.store().isBehind() && context.store().awaits(context.memberId())) {
             confirm();
         }
         calls.removeIf(call ->
-                call.done().isDone() || (fence(call) == null && call.done().complete(null)));
+                call.done().isDone() || (fenceReason(call) == null && call.done().complete(null)));
     }
 
+    /**
+     * Makes the catalog durable, waits until the open connections are routed by it, and then
+     * proposes the confirmation.
+     */
     private void confirm() {
         isBusy = true;
         CatalogChange change =
@@ -68,16 +81,16 @@ final class FenceConfirmations {
                             "error",
                             String.valueOf(cause.getMessage()));
         }
-        context.tasks().after(PAUSE_NANOS, () -> isBusy = false);
+        context.tasks().after(RETRY_PAUSE_NANOS, () -> isBusy = false);
     }
 
     /**
-     * Completes a call when clients can use an address, or fails it after a few seconds, with the
-     * members that have not confirmed the address.
+     * Completes {@code done} when clients can use the address. After {@link #PATIENCE_NANOS}, it
+     * fails {@code done} with a message that names the members that have not confirmed the address.
      */
     void await(Address address, CompletableFuture<Void> done) {
         Call call = new Call(address, done);
-        if (fence(call) == null) {
+        if (fenceReason(call) == null) {
             done.complete(null);
         } else {
             calls.add(call);
@@ -85,12 +98,13 @@ final class FenceConfirmations {
         }
     }
 
-    private @Nullable String fence(Call call) {
+    /** Says whose confirmation the call's address waits for; null if it is not fenced. */
+    private @Nullable String fenceReason(Call call) {
         return context.state().fenceOn(call.address());
     }
 
     private void giveUp(Call call) {
-        String fence = fence(call);
+        String fence = fenceReason(call);
         if (fence != null) {
             call.done()
                     .completeExceptionally(

@@ -27,12 +27,13 @@ public interface MainStore {
     /** Proposes a change of the catalog. Completes when it is applied here. */
     CompletionStage<Void> propose(ByteString change);
 
-    /** Completes once this member has applied all that is committed now. */
+    /** Completes once this member has applied every entry that is committed now. */
     CompletionStage<Void> catchUp();
 
-    /** Makes all that is applied durable in the database. Only this method blocks. */
+    /** Makes all applied entries durable in the database. This is the only method that blocks. */
     void save();
 
+    /** Returns the implementation for a real member. */
     static MainStore of(OpenedMember opened) {
         LocalMember member = opened.consensus().member();
         return new MainStore() {

@@ -11,8 +11,8 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * Connects the catalog with a member's main store. This is all that runs while there are no
- * keyspaces. It has neither sockets nor threads.
+ * Connects the catalog with a member's main store. While there are no keyspaces, it is the only
+ * part of their code that runs. It has neither sockets nor threads.
  */
 public final class MemberCatalog {
     private final OpenedMember member;
@@ -20,8 +20,8 @@ public final class MemberCatalog {
     private final CatalogStore store;
 
     /**
-     * The database from which the catalog was read. A leader's snapshot replaces it. Only for the
-     * apply loop, once that runs.
+     * The database from which the catalog was read. A leader's snapshot replaces it. After the
+     * start, only the apply loop uses this field.
      */
     private Backend loaded;
 
@@ -38,8 +38,8 @@ public final class MemberCatalog {
     }
 
     /**
-     * Loads the catalog, and registers it for its entries. Call this before the first entry is
-     * applied, and never for a keyspace's own store.
+     * Loads the catalog, and makes the main store pass it the log entries that change it. Call this
+     * before the first entry is applied, and never for a keyspace's own store.
      */
     public static MemberCatalog open(OpenedMember member) throws StartException {
         MemberCatalog catalog = new MemberCatalog(member);
@@ -54,11 +54,13 @@ public final class MemberCatalog {
     }
 
     /**
-     * Loads the catalog, and marks its keyspaces as orphans if the main store has just been
-     * restored without them. The consistent index shows that: a restore, also by etcdutl, begins a
-     * log with one entry for each member. Any other log is longer before it has a keyspace, and so
-     * is the log of a restore that has brought the keyspaces back too. The marks become durable
-     * with the next consistent index at the latest.
+     * Loads the catalog. If the main store has just been restored without its keyspaces, this marks
+     * them as <em>orphans</em>: the catalog lists them, but no replica of theirs may run. The marks
+     * become durable with the next consistent index at the latest.
+     *
+     * <p>The consistent index shows such a restore: a restore, also by etcdutl, begins a log with
+     * one entry for each member. Any other log is longer than that by the time it has a keyspace,
+     * and so is the log of a restore that has brought the keyspaces back too.
      */
     static void loadAtStart(CatalogStore store, Backend backend, ClusterView members)
             throws IOException {
@@ -73,6 +75,10 @@ public final class MemberCatalog {
         }
     }
 
+    /**
+     * Reports a change of the members to the controller. A leader's snapshot causes this call too,
+     * so it first reloads the catalog if the database was replaced.
+     */
     @SuppressWarnings("ReferenceEquality")
     private void membersChanged() {
         if (member.backend().get() != loaded) {
@@ -98,7 +104,7 @@ public final class MemberCatalog {
         return events;
     }
 
-    /** Whether this member keeps etcd and Plinth up to 0.4.0 out. Any thread. */
+    /** Whether this member refuses peers that run etcd, or Plinth up to 0.4.0. Any thread. */
     public boolean refusesOlderMembers() {
         return store.refusesOlderMembers();
     }
@@ -108,7 +114,7 @@ public final class MemberCatalog {
         return !store.isUnused() || events.isAsked();
     }
 
-    /** Creates the view that a controller and the other parts share. */
+    /** Creates the state that a controller updates and the rest of the member reads. */
     public ControllerState newView() {
         return new ControllerState(
                 store, MainStore.of(member), member.around().clock(), GroupView::of);

@@ -35,25 +35,32 @@ import org.jspecify.annotations.Nullable;
  * effect. Calls may come from any thread.
  */
 final class OperatorRequests implements KeyspaceControl {
-    /** Some changes need only the quorum, so they do not wait long for a member that is silent. */
+    /**
+     * How long a delete or undelete waits for the reports of the other members. It needs only the
+     * quorum, so it does not wait long for a silent member.
+     */
     private static final long SURVEY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** How long an undelete waits for voters to check their files, and how often it asks them. */
+    /** How long an undelete waits for voters to check their files. */
     private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+    /** The pause before an undelete asks those voters again. */
     private static final long CHECK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** An undelete that waits for this member's replica. */
+    /** An undelete that waits for this member's replica to start. */
     private record Start(long clusterId, CompletableFuture<Void> done) {}
 
     private final ControllerContext context;
     private final FenceConfirmations confirmations;
     private final LongFunction<ReplicaReconciler> reconcilers;
 
-    /** Only for the controller's turns. */
+    /**
+     * The calls that create or restore a keyspace, by its cluster ID. Only for the controller's
+     * turns.
+     */
     private final Map<Long, Creation> creations = new HashMap<>();
 
-    /** Only for the controller's turns. */
+    /** The undeletes that wait for a replica. Only for the controller's turns. */
     private final List<Start> starts = new ArrayList<>();
 
     /** The pauses of undeletes between two surveys. Only for the controller's turns. */
@@ -74,21 +81,26 @@ final class OperatorRequests implements KeyspaceControl {
     @Override
     public CompletionStage<Keyspace> create(
             String name, Address address, long quotaBytes, @Nullable Path snapshot) {
-        return begin(new Creation.Order(name, address, quotaBytes, snapshot, null))
-                .thenCompose(made -> confirmed(address).thenApply(_ -> made));
+        return beginCreation(
+                        new Creation.Order(
+                                name, address, quotaBytes, snapshot, /* keepMillis= */ null))
+                .thenCompose(made -> whenUsable(address).thenApply(_ -> made));
     }
 
     @Override
     public CompletionStage<Keyspace> restore(String name, Path snapshot, long keepMillis) {
-        return begin(new Creation.Order(name, Address.NONE, 0, snapshot, keepMillis));
+        // The new keyspace takes its address and quota from the one that it replaces.
+        return beginCreation(
+                new Creation.Order(name, Address.NONE, /* quotaBytes= */ 0, snapshot, keepMillis));
     }
 
-    private CompletionStage<Keyspace> begin(Creation.Order order) {
+    private CompletionStage<Keyspace> beginCreation(Creation.Order order) {
         return inTurn(done -> {
             Keyspace replaced =
                     order.keepMillis() == null
                             ? null
                             : context.store().catalog().byName(order.name());
+            // A restored keyspace keeps half of its old cluster ID, by which backups recognize it.
             long clusterId =
                     replaced == null
                             ? context.host().random().nextLong()
@@ -102,13 +114,15 @@ final class OperatorRequests implements KeyspaceControl {
     @Override
     public CompletionStage<Void> update(
             String name, Address before, Address after, long quotaBytes) {
-        // The main store's list is how an operator gets back in, so it never needs all members.
-        boolean gains =
+        // A new port or name needs all members. The main store is exempt, because a locked-out
+        // operator regains access by changing its names.
+        boolean gainsRoute =
                 !name.equals(Catalog.MAIN)
                         && !ClientRoute.of(before).containsAll(ClientRoute.of(after));
         CompletionStage<CatalogSurvey> members =
-                gains
-                        ? CatalogSurvey.make(context.main(), context.host().peers(), 0)
+                gainsRoute
+                        ? CatalogSurvey.make(
+                                context.main(), context.host().peers(), /* clusterId= */ 0)
                         : CompletableFuture.completedStage(CatalogSurvey.NOBODY);
         return members.thenCompose(survey ->
                         survey.silences().isEmpty()
@@ -118,7 +132,7 @@ final class OperatorRequests implements KeyspaceControl {
                                                 "nothing was changed: a new port or name needs all members, but "
                                                         + String.join(
                                                                 ", and ", survey.silences()))))
-                .thenCompose(_ -> confirmed(after.equals(before) ? Address.NONE : after));
+                .thenCompose(_ -> whenUsable(after.equals(before) ? Address.NONE : after));
     }
 
     @Override
@@ -127,7 +141,7 @@ final class OperatorRequests implements KeyspaceControl {
         if (!needsAllMembers(decision)) {
             return change(change);
         }
-        return CatalogSurvey.make(context.main(), context.host().peers(), 0)
+        return CatalogSurvey.make(context.main(), context.host().peers(), /* clusterId= */ 0)
                 .thenApply(survey -> survey.olderOrSilent(context.main()))
                 .thenCompose(older ->
                         older.isEmpty()
@@ -146,19 +160,26 @@ final class OperatorRequests implements KeyspaceControl {
      */
     private boolean needsAllMembers(AccessPolicy.Decision decision) {
         AccessPolicy policy = context.store().policy();
+        // While older members are refused, all members follow the policy. Otherwise, only a
+        // decision that neither restricts nor changes anything can skip the survey.
         return decision.restricts()
                 ? !context.store().refusesOlderMembers()
                 : !policy.refusesOlderMembers() && !policy.after(decision).equals(policy);
     }
 
-    /** Completes when clients can use an address. */
-    private CompletionStage<Void> confirmed(Address address) {
+    /**
+     * Completes when clients can use an address, which all members must confirm if it has moved
+     * from another store.
+     */
+    private CompletionStage<Void> whenUsable(Address address) {
         return inTurn(done -> confirmations.await(address, done));
     }
 
     @Override
     public CompletionStage<Void> delete(long clusterId, long keepMillis) {
-        return surveyBriefly(0)
+        // The others decide when the files expire, so the time is lengthened by as much as this
+        // member's clock lags.
+        return surveyBriefly(/* clusterId= */ 0)
                 .thenApply(
                         survey -> survey.allowingForLag(keepMillis, context.clock().wallMillis()))
                 .thenCompose(millis ->
@@ -169,6 +190,10 @@ final class OperatorRequests implements KeyspaceControl {
                                         /* isOnlyIfCreating= */ false)));
     }
 
+    /**
+     * Asks the other members about a keyspace, or about none with 0. A member that takes longer
+     * than {@link #SURVEY_NANOS} counts as silent.
+     */
     private CompletionStage<CatalogSurvey> surveyBriefly(long clusterId) {
         return inTurn(done -> {
             CompletableFuture<Void> timeout = new CompletableFuture<>();
@@ -187,7 +212,7 @@ final class OperatorRequests implements KeyspaceControl {
                     Keyspace keyspace = context.store().get(clusterId);
                     // Both waits begin now, so that they share one time limit.
                     CompletionStage<Void> started = inTurn(done -> awaitStart(clusterId, done));
-                    return confirmed(keyspace == null ? Address.NONE : keyspace.address())
+                    return whenUsable(keyspace == null ? Address.NONE : keyspace.address())
                             .thenCompose(_ -> started);
                 });
     }
@@ -205,6 +230,7 @@ final class OperatorRequests implements KeyspaceControl {
     private CompletionStage<Void> requireFiles(
             long clusterId, CatalogSurvey survey, long deadlineNanos) {
         Keyspace keyspace = context.store().get(clusterId);
+        // The catalog itself refuses to undelete an unknown or expired keyspace.
         if (keyspace == null || keyspace.isExpired()) {
             return CompletableFuture.completedFuture(null);
         }
@@ -220,6 +246,8 @@ final class OperatorRequests implements KeyspaceControl {
                                 && !context.store().isLeaving(member)
                                 && !lacking.contains(member);
         UndeleteVoters voters = UndeleteVoters.of(keyspace, mayRun);
+        // If no voter lacks its files, it is left to the catalog to check that enough of them are
+        // still members.
         if (lacking.isEmpty() || voters.hasMajority()) {
             return requireResponses(keyspace, survey, mayRun, deadlineNanos);
         }
@@ -232,7 +260,7 @@ final class OperatorRequests implements KeyspaceControl {
                                 .formatted(voters.able(), voters.all(), keyspace.name())));
     }
 
-    /** The voters of a keyspace that report this state of their files. */
+    /** Returns the member IDs of the keyspace's voters that report this state of their files. */
     private static Set<Long> votersWith(FileState files, Keyspace keyspace, CatalogSurvey survey) {
         return survey.reports().stream()
                 .filter(report -> report.files() == files)
@@ -244,7 +272,8 @@ final class OperatorRequests implements KeyspaceControl {
 
     /**
      * Refuses an undelete if the majority depends on a voter that is silent or has not checked its
-     * files, because it may have lost them. It waits for such a check until the deadline.
+     * files, because that voter may have lost them. Until the deadline, this method asks again
+     * while a check is missing.
      */
     private CompletionStage<Void> requireResponses(
             Keyspace keyspace, CatalogSurvey survey, LongPredicate mayRun, long deadlineNanos) {
@@ -258,6 +287,8 @@ final class OperatorRequests implements KeyspaceControl {
             return inTurn(this::pause)
                     .thenCompose(_ -> requireFiles(keyspace.clusterId(), deadlineNanos));
         }
+        // If every voter that may have files has confirmed them, waiting cannot help, and the
+        // catalog decides.
         if (confirmed.able() == mayHaveFiles || confirmed.hasMajority()) {
             return CompletableFuture.completedFuture(null);
         }
@@ -276,6 +307,7 @@ final class OperatorRequests implements KeyspaceControl {
                                 .formatted(keyspace.name(), String.join(", and ", reasons))));
     }
 
+    /** Completes {@code done} after {@link #CHECK_PAUSE_NANOS}. */
     private void pause(CompletableFuture<Void> done) {
         pauses.add(done);
         context.tasks()
@@ -311,6 +343,10 @@ final class OperatorRequests implements KeyspaceControl {
                 && !context.state().serves(clusterId);
     }
 
+    /**
+     * Proposes a change of the catalog. A refusal with its own text ({@code UNMAPPED}) is passed
+     * on. Any other failure gets a message that says that the outcome is open.
+     */
     private CompletionStage<Void> change(CatalogChange change) {
         return context.state()
                 .change(change)
@@ -384,6 +420,10 @@ final class OperatorRequests implements KeyspaceControl {
         isStopped = true;
     }
 
+    /**
+     * Ends the waiting calls, because the member stops. An undelete that only waits for its replica
+     * succeeds.
+     */
     void failCalls() {
         confirmations.failCalls();
         pauses.forEach(
@@ -392,7 +432,7 @@ final class OperatorRequests implements KeyspaceControl {
         creations.values().forEach(each -> each.fail("the member is stopping; " + each.progress()));
     }
 
-    /** The words that a client would get for a failure. */
+    /** Returns the error message that a client would get for a failure. */
     static String text(Throwable failure) {
         RefusedException refused = RefusedException.of(failure);
         return refused.error() == EtcdError.UNMAPPED

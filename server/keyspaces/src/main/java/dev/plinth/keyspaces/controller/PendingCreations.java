@@ -8,10 +8,10 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * A durable note of the keyspaces that this member has begun to create. An ID is added before the
- * files are made, and removed before they first run. So the files of a listed keyspace have never
- * served a client. Only such files may be deleted merely because the catalog lacks their keyspace.
- * Any thread; the methods block.
+ * A durable list of the cluster IDs of the keyspaces that this member has begun to create. An ID is
+ * added before the files are made, and removed before they first run. So the files of a listed
+ * keyspace have never served a client. Only such files may be deleted merely because the catalog
+ * lacks their keyspace. Any thread may call the methods, and they block.
  */
 public interface PendingCreations {
     Set<Long> all() throws IOException;
@@ -20,16 +20,19 @@ public interface PendingCreations {
 
     void remove(long clusterId) throws IOException;
 
+    /** Returns a list that is stored in {@code file}, with one hexadecimal ID in each line. */
     static PendingCreations in(MarkFile file) {
         return new PendingCreations() {
-            // A failed write may show in the page cache without being durable.
+            // Whether the last write has failed. The file may then show a removal that is not
+            // durable, so remove() writes it again.
             private boolean isInDoubt;
 
             @Override
             public synchronized Set<Long> all() throws IOException {
                 Set<Long> ids = new TreeSet<>();
                 if (file.isSet()) {
-                    // A damaged line proves nothing, so its files stay.
+                    // Skip a damaged line: the files of its keyspace are then never taken for those
+                    // of a failed creation.
                     file.text()
                             .lines()
                             .filter(line -> line.matches("[0-9a-f]{1,16}"))

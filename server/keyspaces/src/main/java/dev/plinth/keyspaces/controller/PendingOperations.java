@@ -32,10 +32,15 @@ final class PendingOperations {
     private final ControllerContext context;
     private final Backoff backoff = new Backoff();
     private boolean isWorking;
-    private boolean isAsking;
+
+    /** Whether a proposal or a survey is under way. */
+    private boolean awaitsAnswer;
+
     private boolean isStopping;
     private @Nullable Long pausedUntilNanos;
-    private @Nullable Long alarmNanos;
+
+    /** When the earliest timer that {@link #isOver} has set is due; null if it knows of none. */
+    private @Nullable Long timerAtNanos;
 
     PendingOperations(long clusterId, ControllerContext context) {
         this.clusterId = clusterId;
@@ -47,12 +52,15 @@ final class PendingOperations {
         return isWorking;
     }
 
-    /** Whether a proposal, a survey or a pause has yet to end. */
+    /**
+     * Whether a proposal, a survey or a pause has yet to end. During a pause, this also sets the
+     * timer for its end.
+     */
     boolean isWaiting() {
         if (pausedUntilNanos != null && isOver(pausedUntilNanos)) {
             pausedUntilNanos = null;
         }
-        return isAsking || pausedUntilNanos != null;
+        return awaitsAnswer || pausedUntilNanos != null;
     }
 
     boolean isStopping() {
@@ -75,9 +83,9 @@ final class PendingOperations {
                                 isStopping
                                         ? CompletableFuture.<T>failedStage(new Skipped())
                                         : context.tasks().blocking(work),
-                        result -> worked(() -> done.accept(result)),
+                        result -> endWork(() -> done.accept(result)),
                         failure ->
-                                worked(() -> {
+                                endWork(() -> {
                                     if (!(failure instanceof Skipped)) {
                                         failed.accept(failure);
                                     }
@@ -111,12 +119,12 @@ final class PendingOperations {
         context.tasks()
                 .then(
                         closed,
-                        _ -> worked(() -> {}),
-                        failure -> worked(() -> log().error("cannot close a replica", failure)));
-        CompletableFuture<Boolean> left = new CompletableFuture<>();
-        var _ = closed.whenComplete((_, _) -> left.complete(true));
-        context.tasks().after(CLOSE_PATIENCE_NANOS, () -> left.complete(true));
-        return left;
+                        _ -> endWork(() -> {}),
+                        failure -> endWork(() -> log().error("cannot close a replica", failure)));
+        CompletableFuture<Boolean> leftLimit = new CompletableFuture<>();
+        var _ = closed.whenComplete((_, _) -> leftLimit.complete(true));
+        context.tasks().after(CLOSE_PATIENCE_NANOS, () -> leftLimit.complete(true));
+        return leftLimit;
     }
 
     private static Callable<Boolean> asCallable(Work work) {
@@ -126,12 +134,13 @@ final class PendingOperations {
         };
     }
 
-    private void worked(Runnable result) {
+    private void endWork(Runnable handleResult) {
         isWorking = false;
-        result.run();
+        handleResult.run();
         context.enqueue().accept(clusterId);
     }
 
+    /** Reports a failure as "cannot {@code what}", and pauses. */
     void failed(String what, Throwable failure) {
         String reason = failure.getMessage();
         report("cannot " + what + ": " + (reason == null ? failure : reason) + "; trying again");
@@ -143,37 +152,45 @@ final class PendingOperations {
      * reads the catalog and decides again.
      */
     void propose(CatalogChange change) {
-        isAsking = true;
+        awaitsAnswer = true;
         context.tasks()
                 .then(
                         context.state().change(change),
-                        _ -> asked(),
+                        _ -> answered(),
                         _ -> {
                             pause();
-                            asked();
+                            answered();
                         });
     }
 
+    /**
+     * Asks the other members about this keyspace, and passes their reports to {@code done} in a
+     * turn of the controller.
+     */
     void survey(Consumer<CatalogSurvey> done) {
-        isAsking = true;
+        awaitsAnswer = true;
         context.surveys()
                 .run(
                         () -> CatalogSurvey.make(context.main(), context.host().peers(), clusterId),
                         survey -> {
                             done.accept(survey);
-                            asked();
+                            answered();
                         },
                         _ -> {
                             pause();
-                            asked();
+                            answered();
                         });
     }
 
-    private void asked() {
-        isAsking = false;
+    private void answered() {
+        awaitsAnswer = false;
         context.enqueue().accept(clusterId);
     }
 
+    /**
+     * Begins a pause, during which {@link #isWaiting} is true. The pauses grow until {@link
+     * #forgetFailures}.
+     */
     void pause() {
         pausedUntilNanos = now() + backoff.next();
     }
@@ -187,25 +204,31 @@ final class PendingOperations {
         return context.clock().monotonicNanos();
     }
 
-    /** Whether a moment has come. If not, the controller looks at the keyspace again by then. */
-    boolean isOver(long nanos) {
-        long left = nanos - now();
-        if (left > 0 && (alarmNanos == null || nanos - alarmNanos < 0)) {
-            alarmNanos = nanos;
+    /**
+     * Whether the monotonic clock has reached {@code deadlineNanos}. If not, this sets a timer, so
+     * that the controller looks at the keyspace again by then.
+     */
+    boolean isOver(long deadlineNanos) {
+        long leftNanos = deadlineNanos - now();
+        if (leftNanos > 0 && (timerAtNanos == null || deadlineNanos - timerAtNanos < 0)) {
+            timerAtNanos = deadlineNanos;
             context.tasks()
                     .after(
-                            left,
+                            leftNanos,
                             () -> {
-                                if (alarmNanos != null && alarmNanos == nanos) {
-                                    alarmNanos = null;
+                                if (timerAtNanos != null && timerAtNanos == deadlineNanos) {
+                                    timerAtNanos = null;
                                 }
                                 context.enqueue().accept(clusterId);
                             });
         }
-        return left <= 0;
+        return leftNanos <= 0;
     }
 
-    /** Publishes why the replica does not serve, and logs each new reason. */
+    /**
+     * Publishes why the replica does not serve, and logs each new reason. Null withdraws the
+     * reason.
+     */
     void report(@Nullable String trouble) {
         if (trouble != null && !trouble.equals(context.state().trouble(clusterId))) {
             log().warn("a keyspace does not serve on this member", "reason", trouble);
@@ -220,11 +243,16 @@ final class PendingOperations {
         return log.with("cluster-id", MemberIds.text(clusterId));
     }
 
+    /** The result of work that did not run, because the controller stops. */
     private static final class Skipped extends Exception {
         private static final long serialVersionUID = 1L;
 
         Skipped() {
-            super(null, null, false, false);
+            super(
+                    /* message= */ null,
+                    /* cause= */ null,
+                    /* enableSuppression= */ false,
+                    /* writableStackTrace= */ false);
         }
     }
 }

@@ -11,7 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes this member's files of one keyspace, after the keyspace has expired or its creation has
- * failed. No other code deletes them. The caller has closed the replica.
+ * failed. A deleted keyspace can be undeleted until it <em>expires</em>, and until then this class
+ * checks whether the files are still usable. No other code deletes the files. The caller has closed
+ * the replica.
  */
 final class ReplicaCleanup {
     /**
@@ -20,22 +22,28 @@ final class ReplicaCleanup {
      */
     private static final long WAIT_MILLIS_MAX = TimeUnit.MINUTES.toMillis(10);
 
+    /** What has become of the files. */
     private enum Files {
+        /** The files have been neither deleted nor looked for. */
         UNSEEN,
+
+        /** The files were deleted, or there are none. */
         GONE,
+
+        /** The catalog does not list the keyspace, so the files were reported and left alone. */
         REPORTED
     }
 
     private final long clusterId;
     private final ControllerContext context;
     private final PendingOperations operations;
-    private final Backoff inspections = new Backoff();
+    private final Backoff inspectionBackoff = new Backoff();
     private Files files = Files.UNSEEN;
     private boolean isInspected;
 
     /**
-     * When a failed inspection is repeated. A pause of all operations would let files that can
-     * never be inspected hold up the expiry.
+     * When to repeat a failed inspection; null if none has failed. This is separate from the pause
+     * of {@code operations}, which would let files that can never be inspected hold up the expiry.
      */
     private @Nullable Long retryNanos;
 
@@ -56,16 +64,16 @@ final class ReplicaCleanup {
         files = Files.UNSEEN;
         isInspected = false;
         retryNanos = null;
-        inspections.reset();
+        inspectionBackoff.reset();
         context.state().setFileState(clusterId, FileState.UNCHECKED);
     }
 
     /**
-     * Takes the next step for a deleted keyspace: it waits for the time of expiry, proposes the
-     * expiry, deletes the files, and tells the catalog so. The log decides between an expiry and an
-     * undelete, so files are deleted only after the expiry is applied. A member that has missed the
-     * undelete would accept its own proposal, so it first gives the others time to tell it that it
-     * is behind.
+     * Takes the next step for a deleted keyspace: it inspects the files, waits for the time of
+     * expiry, proposes the expiry, deletes the files, and tells the catalog so. The order in the
+     * log decides between an expiry and an undelete, so files are deleted only after the expiry is
+     * applied. If this member had missed an undelete, its own catalog would accept the expiry. So
+     * it first gives the others time to tell it that its catalog is behind.
      */
     void reconcileDeleted(Keyspace keyspace) {
         long leftMillis = keyspace.keepUntilMillis() - context.clock().wallMillis();
@@ -73,6 +81,7 @@ final class ReplicaCleanup {
             inspect(keyspace);
         } else if (leftMillis > 0) {
             operations.report(null);
+            // isOver sets a timer for a time that has not come, here and in the next branch.
             var _ =
                     operations.isOver(
                             operations.now()
@@ -91,9 +100,10 @@ final class ReplicaCleanup {
                         context.state().setFileState(clusterId, FileState.UNCHECKED);
                         operations.report(null);
                     });
-        } else if (holdsRecord(keyspace)
+        } else if (mustRelease(keyspace)
                 && !context.store().catalog().access().needsRecordOf(keyspace)) {
-            // A record stays while one member holds it, and so also on members of release 0.4.0.
+            // The catalog drops the keyspace's record after the last Release. So withholding it
+            // keeps a record that the access rules need, also on members of release 0.4.0.
             operations.propose(new CatalogChange.Release(clusterId, context.memberId()));
         }
     }
@@ -121,7 +131,7 @@ final class ReplicaCleanup {
             return;
         }
         context.state().setFileState(clusterId, FileState.UNCHECKED);
-        retryNanos = operations.now() + inspections.next();
+        retryNanos = operations.now() + inspectionBackoff.next();
         operations
                 .log()
                 .warn(
@@ -131,10 +141,12 @@ final class ReplicaCleanup {
     }
 
     /**
-     * Whether the files are those of the assigned replica; throws if they are damaged. An earlier
-     * replica never runs again, and a later one has no vote before it has the assignment.
+     * Whether the files are those of the assigned replica; throws if they are damaged. The assigned
+     * replica is the one whose ID the catalog records for this member. An earlier replica never
+     * runs again, and a later one has no vote before it is assigned.
      */
     private boolean couldRun(Keyspace keyspace) throws StartException {
+        // A member's first replica has the member's own ID.
         long assignment =
                 keyspace.assignments().getOrDefault(context.memberId(), context.memberId());
         if (!context.replicas().storedId(keyspace).equals(OptionalLong.of(assignment))) {
@@ -145,10 +157,10 @@ final class ReplicaCleanup {
     }
 
     /**
-     * Whether the record waits for this member's {@code Release}, or only for members that have
-     * left.
+     * Whether this member must propose a {@code Release}: the keyspace's record still waits for it
+     * to delete its files, or waits only for members that have left the cluster.
      */
-    private boolean holdsRecord(Keyspace keyspace) {
+    private boolean mustRelease(Keyspace keyspace) {
         return keyspace.assignments().containsKey(context.memberId())
                 || keyspace.assignments().keySet().stream()
                         .noneMatch(context.main().members().members()::containsKey);

@@ -26,7 +26,7 @@ public final class ReplicaController implements Agent {
     private static final int SURVEYS_MAX = 32;
 
     /**
-     * What the controller works with.
+     * The parts and settings of the member that the controller uses.
      *
      * @param workers runs work that blocks, without a limit on how much at a time
      * @param parallelism how many replicas start, close or get their files at a time
@@ -49,8 +49,11 @@ public final class ReplicaController implements Agent {
     private final UpgradeMonitor upgrades;
     private final OperatorRequests control;
     private final Map<Long, ReplicaReconciler> reconcilers = new TreeMap<>();
+
+    /** The cluster IDs of the keyspaces to look at in this turn. */
     private final Set<Long> due = new LinkedHashSet<>();
-    private final Backoff listings = new Backoff();
+
+    private final Backoff listingBackoff = new Backoff();
     private final CompletableFuture<Void> stopped = new CompletableFuture<>();
     private boolean wasCurrent;
     private boolean isStopping;
@@ -67,16 +70,17 @@ public final class ReplicaController implements Agent {
                         events,
                         host,
                         tasks,
-                        tasks.new Limiter(host.parallelism()),
-                        tasks.new Limiter(SURVEYS_MAX),
+                        /* files= */ tasks.new Limiter(host.parallelism()),
+                        /* surveys= */ tasks.new Limiter(SURVEYS_MAX),
                         new StartLimiter(host.parallelism(), tasks, due::add),
                         new CatalogSync(state, host.peers(), tasks, host.clock(), host.log()),
-                        due::add);
+                        /* enqueue= */ due::add);
         confirmations = new FenceConfirmations(context);
         upgrades = new UpgradeMonitor(context);
         control = new OperatorRequests(context, confirmations, this::reconciler);
         state.followStarts(context.starts()::isPending);
         state.demands().onDemand(id -> tasks.post(() -> enqueueIfKnown(id)));
+        // Until the client ports are open, start only the replicas that somebody waits for.
         tasks.post(() -> context.starts().awaitPorts(state.portsSettled()));
         tasks.post(this::enqueueAll);
         tasks.post(this::listFiles);
@@ -121,6 +125,8 @@ public final class ReplicaController implements Agent {
             confirmations.turn();
             upgrades.turn(batch.kinds());
         }
+        // Look at all keyspaces after an event that concerns no single one, and when the catalog
+        // becomes or ceases to be up to date.
         boolean isCurrent = context.catalogSync().isCurrent();
         if (isCurrent != wasCurrent || !batch.kinds().isEmpty()) {
             wasCurrent = isCurrent;
@@ -128,6 +134,7 @@ public final class ReplicaController implements Agent {
         }
         due.addAll(batch.records());
         due.addAll(batch.replicas());
+        // A step may make keyspaces due again.
         while (!due.isEmpty()) {
             List<Long> ids = List.copyOf(due);
             due.clear();
@@ -143,6 +150,10 @@ public final class ReplicaController implements Agent {
         return done + batch.size();
     }
 
+    /**
+     * Takes one step for a keyspace, and drops its reconciler if nothing is left of it. While an
+     * operator's call is making the first files, the reconciler must not touch them.
+     */
     private void step(long clusterId) {
         if (!control.isFounding(clusterId) && !reconciler(clusterId).step()) {
             reconcilers.remove(clusterId);
@@ -171,7 +182,10 @@ public final class ReplicaController implements Agent {
         context.store().catalog().keyspaces().forEach(each -> due.add(each.clusterId()));
     }
 
-    /** Finds the files that the catalog may not know. */
+    /**
+     * Enqueues every keyspace that has files or a pending creation on this member, because the
+     * catalog may not list it.
+     */
     private void listFiles() {
         if (isStopping) {
             return;
@@ -193,7 +207,7 @@ public final class ReplicaController implements Agent {
                                             "cannot list the files of keyspaces",
                                             "error",
                                             failure.getMessage());
-                            context.tasks().after(listings.next(), this::listFiles);
+                            context.tasks().after(listingBackoff.next(), this::listFiles);
                         });
     }
 }

@@ -15,15 +15,17 @@ final class StartDemands {
     private final Set<Long> ofPeers = ConcurrentHashMap.newKeySet();
     private volatile LongConsumer listener = _ -> {};
 
-    /** The listener gets the cluster ID of each new demand, and must not block. */
+    /** Sets the listener, which gets the cluster ID of each new demand and must not block. */
     void onDemand(LongConsumer newListener) {
         listener = newListener;
     }
 
+    /** Notes that a client of this member waits for a keyspace. */
     void addClient(long clusterId) {
         add(ofClients, clusterId);
     }
 
+    /** Notes that a client of another member waits for a keyspace. */
     void addPeer(long clusterId) {
         add(ofPeers, clusterId);
     }
@@ -38,6 +40,7 @@ final class StartDemands {
         return ofClients.contains(clusterId);
     }
 
+    /** Returns the most urgent demand for a keyspace. */
     Demand of(long clusterId) {
         if (ofPeers.contains(clusterId)) {
             return Demand.PEER;

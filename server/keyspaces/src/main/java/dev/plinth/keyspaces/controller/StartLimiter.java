@@ -19,9 +19,9 @@ import java.util.function.LongConsumer;
  * order, so the replicas of a group start at about the same time. Replicas that a client waits for
  * go first. A start that is under way holds one of a fixed number of <em>places</em>.
  *
- * <p>Clients make the members' orders differ. So a start competes for a place only with those of at
- * least its own {@link Demand}. Otherwise each member could fill its places with replicas that wait
- * for the others.
+ * <p>Waiting clients make the order differ between members. So a start counts only the places of
+ * starts whose {@link Demand} is at least as urgent as its own. Otherwise each member could fill
+ * its places with replicas that wait for the others.
  */
 final class StartLimiter {
     /**
@@ -31,15 +31,17 @@ final class StartLimiter {
     static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     /**
-     * A start that is slow but under way keeps its place up to this many times as long, because
-     * further starts would slow it even more.
+     * A start that is slow but under way keeps its place for up to this many periods of {@link
+     * #PATIENCE_NANOS}, because further starts would slow it even more.
      */
     static final int PATIENCES_MAX = 10;
 
-    /** Who waits for a replica, in the order in which the replicas start. */
+    /** Who waits for a replica. The most urgent demand comes first. */
     enum Demand {
         /** A client of another member, whose replica runs already and needs a majority. */
         PEER,
+
+        /** A client of this member. */
         CLIENT,
         NOBODY
     }
@@ -47,7 +49,7 @@ final class StartLimiter {
     private static final class Start {
         final Demand demand;
         BooleanSupplier isUnderWay = () -> false;
-        int patiences;
+        int periodsWaited;
 
         Start(Demand demand) {
             this.demand = demand;
@@ -75,7 +77,8 @@ final class StartLimiter {
     }
 
     /**
-     * Whether the replica may start now. If not, the controller looks at it again when it may.
+     * Gives a replica a place if there is room, and returns whether it has one. If not, the replica
+     * is queued, and the controller looks at it again when it gets a place.
      *
      * @param isUnderWay whether its start still makes progress, and does not wait for absent
      *     members
@@ -100,8 +103,9 @@ final class StartLimiter {
     }
 
     /**
-     * Starts only the replicas that somebody waits for, until the member's ports are open. Before
-     * then, most clients cannot say what they need, and other starts would delay their ports.
+     * Admits only the replicas that somebody waits for, until the member's ports are open or a time
+     * limit has passed. While the ports are closed, most clients cannot ask for their keyspace, and
+     * starting other replicas would delay the opening.
      */
     void awaitPorts(CompletionStage<Void> open) {
         arePortsOpen = false;
@@ -125,20 +129,20 @@ final class StartLimiter {
     private Start begin(long clusterId, Demand demand) {
         Start start = new Start(demand);
         starting.put(clusterId, start);
-        waiting.values().forEach(line -> line.remove(clusterId));
-        await(clusterId, start);
+        waiting.values().forEach(queue -> queue.remove(clusterId));
+        scheduleTimeout(clusterId, start);
         return start;
     }
 
-    private void await(long clusterId, Start start) {
+    private void scheduleTimeout(long clusterId, Start start) {
         tasks.after(
                 PATIENCE_NANOS,
                 () -> {
                     if (!start.equals(starting.get(clusterId))) {
                         return;
                     }
-                    if (++start.patiences < PATIENCES_MAX && start.isUnderWay.getAsBoolean()) {
-                        await(clusterId, start);
+                    if (++start.periodsWaited < PATIENCES_MAX && start.isUnderWay.getAsBoolean()) {
+                        scheduleTimeout(clusterId, start);
                     } else {
                         ended(clusterId);
                     }
@@ -158,9 +162,9 @@ final class StartLimiter {
     }
 
     private void fillPlaces() {
-        waiting.forEach((demand, line) -> {
-            while (!line.isEmpty() && hasRoom(demand)) {
-                long next = line.getFirst();
+        waiting.forEach((demand, queue) -> {
+            while (!queue.isEmpty() && hasRoom(demand)) {
+                long next = queue.getFirst();
                 var _ = begin(next, demand);
                 enqueue.accept(next);
             }

@@ -19,6 +19,7 @@ import java.util.function.Supplier;
  * other threads.
  */
 final class TaskQueue {
+    /** A delayed task. Timers with the same time run in the {@code order} of their creation. */
     private record Timer(long atNanos, long order, Runnable task) implements Comparable<Timer> {
         @Override
         public int compareTo(Timer other) {
@@ -28,15 +29,19 @@ final class TaskQueue {
         }
     }
 
-    /** Lets only so many of its tasks run at a time. */
+    /** Limits how many asynchronous tasks are under way at a time. The others wait in a queue. */
     final class Limiter {
         private final Queue<Runnable> waiting = new ArrayDeque<>();
-        private int free;
+        private int freeSlots;
 
-        Limiter(int width) {
-            free = width;
+        Limiter(int concurrentMax) {
+            freeSlots = concurrentMax;
         }
 
+        /**
+         * Starts {@code task} when a slot is free, and runs {@code done} or {@code failed} in a
+         * turn of the controller once its stage has completed.
+         */
         <T> void run(
                 Supplier<CompletionStage<T>> task, Consumer<T> done, Consumer<Throwable> failed) {
             waiting.add(() -> {
@@ -48,13 +53,13 @@ final class TaskQueue {
         }
 
         private void ended() {
-            free++;
+            freeSlots++;
             startNext();
         }
 
         private void startNext() {
-            while (free > 0 && !waiting.isEmpty()) {
-                free--;
+            while (freeSlots > 0 && !waiting.isEmpty()) {
+                freeSlots--;
                 waiting.remove().run();
             }
         }
@@ -73,6 +78,7 @@ final class TaskQueue {
         this.waker = waker;
     }
 
+    /** Runs a task in a turn of the controller, and wakes the controller. */
     void post(Runnable task) {
         posted.add(task);
         waker.run();
@@ -103,14 +109,15 @@ final class TaskQueue {
         return failure instanceof CompletionException && cause != null ? cause : failure;
     }
 
-    /** Runs work that blocks on another thread. */
+    /** Runs blocking work on a worker thread. */
     <T> CompletionStage<T> blocking(Callable<T> work) {
         CompletableFuture<T> done = new CompletableFuture<>();
         workers.execute(() -> {
             try {
                 done.complete(work.call());
             } catch (Exception | Error e) {
-                // Whatever fails with one keyspace's files, the others go on.
+                // Catch errors too: a failure with one keyspace's files must not stop the other
+                // keyspaces.
                 done.completeExceptionally(e);
             }
         });
@@ -134,6 +141,7 @@ final class TaskQueue {
         return done;
     }
 
+    /** Returns the time until the next timer is due; {@code Long.MAX_VALUE} if there is none. */
     long idleNanos() {
         Timer next = timers.peek();
         return next == null ? Long.MAX_VALUE : Math.max(0, next.atNanos() - clock.monotonicNanos());

@@ -7,16 +7,16 @@ import java.util.Set;
 
 /**
  * Proposes that the cluster refuse older members (etcd, and Plinth up to 0.4.0). It does so once
- * stores are chosen by client names or server names, and a survey shows that every member follows
- * the {@link AccessPolicy}. Doing so earlier would cut off a member that serves clients. Only for
- * the controller's turns.
+ * the cluster routes clients to stores by client names or TLS server names, and a survey shows that
+ * every member follows the {@link AccessPolicy}. Doing so earlier would cut off a member that
+ * serves clients. Only the controller's turns may use this class.
  */
 final class UpgradeMonitor {
     private final ControllerContext context;
     private final Backoff backoff = new Backoff();
     private boolean isAsking;
     private boolean isPaused;
-    private long pauses;
+    private long pauseCount;
 
     UpgradeMonitor(ControllerContext context) {
         this.context = context;
@@ -34,12 +34,17 @@ final class UpgradeMonitor {
             isAsking = true;
             context.tasks()
                     .then(
-                            CatalogSurvey.make(context.main(), context.host().peers(), 0),
+                            CatalogSurvey.make(
+                                    context.main(), context.host().peers(), /* clusterId= */ 0),
                             this::surveyed,
                             _ -> pause());
         }
     }
 
+    /**
+     * Whether the catalog is up to date, and wants older members refused as soon as the cluster has
+     * none.
+     */
     private boolean isDue() {
         return context.catalogSync().isCurrent() && context.store().awaitsUpgrade();
     }
@@ -66,7 +71,9 @@ final class UpgradeMonitor {
     private void pause() {
         isAsking = false;
         isPaused = true;
-        long pause = ++pauses;
-        context.tasks().after(backoff.next(), () -> isPaused &= pause != pauses);
+        long thisPause = ++pauseCount;
+        // The timer ends only this pause. An event may have ended it early, and another may have
+        // begun.
+        context.tasks().after(backoff.next(), () -> isPaused &= thisPause != pauseCount);
     }
 }

@@ -8,10 +8,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The channel between a local replica and the same keyspace's replica on one other member, within a
- * {@link LinkSession}. It has an {@link Outflow} and an {@link Inflow}, and ends when either
- * replica stops or the session ends. To write, it enters the session's queue (<em>line</em>) for a
- * lane, and waits for its turn. Only for the thread of {@link Links}, except where a method says
- * so.
+ * {@link LinkSession}. It sends through an {@link Outflow}, receives through an {@link Inflow}, and
+ * ends when either replica stops or the session ends.
+ *
+ * <p>A session has two connections, called <em>lanes</em>: one for small messages and one for bulk
+ * data. To write, a contact enters the session's queue (<em>line</em>) for a lane, and waits for
+ * its turn. A <em>run</em> is a number that identifies one start of a replica.
+ *
+ * <p>Only for the thread of {@link Links}, except where a method says so.
  */
 final class Contact {
     private final LinkSession session;
@@ -21,10 +25,13 @@ final class Contact {
     private final Outflow outflow;
     private final Inflow inflow;
     private final AtomicBoolean isInSmallLine = new AtomicBoolean();
-    private volatile boolean owesRemoval;
+    private volatile boolean mustReportRemoval;
     private boolean isInBulkLine;
     private boolean hasArrivals;
+
+    /** Whether the other side has reported that it is ready; see {@link #begin}. */
     private boolean isConfirmed;
+
     private boolean isClosed;
 
     Contact(LinkSession session, LinkedReplica replica, MemberLink.Remote remote, Links links) {
@@ -44,22 +51,25 @@ final class Contact {
                         replica.receiver(), this::admits, replica.untaken(), this::enterSmallLine);
     }
 
-    /** Any thread. */
+    /** The ID of the other replica. Any thread may call this. */
     long remoteId() {
         return remote.replicaId();
     }
 
-    /** Any thread. */
+    /** The ID of the other replica's member. Any thread may call this. */
     long memberId() {
         return session.link().memberId();
     }
 
-    /** Any thread. */
+    /** When this contact began, by the monotonic clock. Any thread may call this. */
     long sinceNanos() {
         return sinceNanos;
     }
 
-    /** Queues a message for the other replica, and returns false if it was dropped. Any thread. */
+    /**
+     * Queues a message for the other replica, and returns false if it was dropped. Any thread may
+     * call this.
+     */
     boolean offer(Message message) {
         boolean isTaken = outflow.offer(message);
         if (isTaken) {
@@ -68,9 +78,9 @@ final class Contact {
         return isTaken;
     }
 
-    /** Tells the other replica that its group has removed it. Any thread. */
+    /** Tells the other replica that its group has removed it. Any thread may call this. */
     void tellRemoved() {
-        owesRemoval = true;
+        mustReportRemoval = true;
         enterSmallLine();
     }
 
@@ -94,7 +104,7 @@ final class Contact {
      * Tells the other side that this side is ready. The other side sends no messages before that.
      */
     void begin(FrameWriter small) {
-        write(small, LinkFrame.Kind.TAKEN, 0);
+        write(small, LinkFrame.Kind.TAKEN, /* value= */ 0);
     }
 
     private void write(FrameWriter small, LinkFrame.Kind kind, long value) {
@@ -102,13 +112,14 @@ final class Contact {
     }
 
     void handle(LinkFrame frame, @Nullable Message message) throws StreamFormatException {
+        // Ignore a frame that was meant for another start of either replica.
         if (frame.senderRun != remote.run() || frame.receiverRun != replica.run()) {
             return;
         }
         if (message != null) {
             if (!hasArrivals) {
                 hasArrivals = true;
-                session.hasArrivals(this);
+                session.queueDelivery(this);
             }
             if (frame.kind == LinkFrame.Kind.DATA) {
                 inflow.addData(frame.sequence, message, LinkFrame.HEADER_BYTES + frame.value);
@@ -118,14 +129,17 @@ final class Contact {
         } else if (frame.kind == LinkFrame.Kind.REMOVED) {
             replica.receiver().removed(remoteId());
         } else if (isConfirmed) {
+            // A TAKEN frame says how many bytes the other replica's raft loop has taken.
             outflow.taken(frame.value);
             enterSmallLine();
         } else {
+            // The first TAKEN frame comes from the other side's begin().
             isConfirmed = true;
             replica.gained(this);
         }
     }
 
+    /** Passes the messages that have arrived to the local replica. */
     void deliver() {
         if (hasArrivals) {
             hasArrivals = false;
@@ -147,26 +161,26 @@ final class Contact {
             write(small, LinkFrame.Kind.TAKEN, taken);
         }
         boolean hasMore = outflow.writeSmall(small);
-        if (owesRemoval) {
-            owesRemoval = false;
-            write(small, LinkFrame.Kind.REMOVED, 0);
+        if (mustReportRemoval) {
+            mustReportRemoval = false;
+            write(small, LinkFrame.Kind.REMOVED, /* value= */ 0);
         }
         if (hasMore) {
             enterSmallLine();
         }
-        lineUp();
+        enterLineForNextData();
     }
 
     void takeBulkTurn(FrameWriter bulk) {
         isInBulkLine = false;
         if (!isClosed) {
             outflow.writeBulk(bulk);
-            lineUp();
+            enterLineForNextData();
         }
     }
 
     /** Enters the queue of the lane that the next append or proposal needs. */
-    private void lineUp() {
+    private void enterLineForNextData() {
         LinkLane next = outflow.nextLane();
         if (next == LinkLane.SMALL) {
             enterSmallLine();

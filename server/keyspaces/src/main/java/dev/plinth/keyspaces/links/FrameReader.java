@@ -8,7 +8,10 @@ import dev.plinth.server.replication.peer.codec.StreamFormatException;
 import io.netty.buffer.ByteBuf;
 import org.jspecify.annotations.Nullable;
 
-/** Parses the frames of one connection, which may be split at any point. */
+/**
+ * Parses the frames that arrive on one connection of a link between members. Its bytes may be split
+ * at any point.
+ */
 final class FrameReader {
     /** Gets the frames. */
     interface Handler {
@@ -22,7 +25,7 @@ final class FrameReader {
     }
 
     private static final LinkFrame.Kind[] KINDS = LinkFrame.Kind.values();
-    private static final int NUMBERS = LinkFrame.HEADER_BYTES / Long.BYTES;
+    private static final int HEADER_NUMBERS = LinkFrame.HEADER_BYTES / Long.BYTES;
 
     private final SplitFieldReader fields = new SplitFieldReader(StreamDecoder.FRAME_BYTES_MAX);
     private final LinkFrame frame = new LinkFrame();
@@ -33,14 +36,17 @@ final class FrameReader {
         this.handler = handler;
     }
 
-    /** Reads all bytes. After an exception, the reader is of no use. */
+    /**
+     * Consumes all bytes, and passes each complete frame to the handler. After an exception, the
+     * reader must not be used again.
+     */
     void read(ByteBuf in) throws StreamFormatException {
         while (true) {
-            while (numbersRead < NUMBERS) {
+            while (numbersRead < HEADER_NUMBERS) {
                 if (!fields.readNumber(in)) {
                     return;
                 }
-                take(fields.number());
+                storeHeaderNumber(fields.number());
             }
             Message message = null;
             if (hasMessage()) {
@@ -59,7 +65,7 @@ final class FrameReader {
         return frame.kind == LinkFrame.Kind.MESSAGE || frame.kind == LinkFrame.Kind.DATA;
     }
 
-    private void take(long number) throws StreamFormatException {
+    private void storeHeaderNumber(long number) throws StreamFormatException {
         switch (numbersRead++) {
             case 0 -> {
                 int kind = (int) (number >>> LinkFrame.SEQUENCE_BITS);

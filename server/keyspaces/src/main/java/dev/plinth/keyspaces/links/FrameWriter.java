@@ -7,15 +7,22 @@ import dev.plinth.server.replication.peer.codec.StreamKind;
 import io.netty.buffer.ByteBuf;
 import org.jspecify.annotations.Nullable;
 
-/** Encodes frames straight into a wire's buffers, many into each. */
+/**
+ * Encodes {@linkplain LinkFrame frames} directly into the buffers of one connection, so that many
+ * frames share a buffer.
+ */
 final class FrameWriter {
     private static final WireForm FORM = WireForm.V3_7;
-    private static final int FIRST_BYTES = 512;
-    private static final int BURST_BYTES = 32 << 10;
+
+    /** The room for further frames in the first buffer after a flush. */
+    private static final int FIRST_SPARE_BYTES = 512;
+
+    /** The least size of each later buffer. */
+    private static final int BUFFER_BYTES = 32 << 10;
 
     private final LinkWire wire;
     private final StreamEncoder encoder = StreamKind.MESSAGE.newEncoder(FORM);
-    private @Nullable ByteBuf burst;
+    private @Nullable ByteBuf buffer;
 
     FrameWriter(LinkWire wire) {
         this.wire = wire;
@@ -32,7 +39,14 @@ final class FrameWriter {
 
     /** Writes a frame without a message. */
     void write(LinkFrame.Kind kind, long clusterId, int senderRun, int receiverRun, long value) {
-        begin(LinkFrame.HEADER_BYTES, kind, 0, clusterId, senderRun, receiverRun).writeLong(value);
+        writeHeaderStart(
+                        LinkFrame.HEADER_BYTES,
+                        kind,
+                        /* sequence= */ 0,
+                        clusterId,
+                        senderRun,
+                        receiverRun)
+                .writeLong(value);
     }
 
     /**
@@ -48,19 +62,20 @@ final class FrameWriter {
             int receiverRun,
             Message message,
             int size) {
-        // The encoder begins with the length, which ends the header.
-        encoder.encode(message, begin(size, kind, sequence, clusterId, senderRun, receiverRun));
+        // The encoder first writes the message's length, which is the last number of the header.
+        encoder.encode(
+                message, writeHeaderStart(size, kind, sequence, clusterId, senderRun, receiverRun));
     }
 
-    @SuppressWarnings("EnumOrdinal") // see Kind
-    private ByteBuf begin(
+    @SuppressWarnings("EnumOrdinal") // the ordinals are the numbers on the wire
+    private ByteBuf writeHeaderStart(
             int size,
             LinkFrame.Kind kind,
             long sequence,
             long clusterId,
             int senderRun,
             int receiverRun) {
-        return room(size)
+        return bufferWithRoom(size)
                 .writeLong((long) kind.ordinal() << LinkFrame.SEQUENCE_BITS | sequence)
                 .writeLong(clusterId)
                 .writeInt(senderRun)
@@ -71,34 +86,35 @@ final class FrameWriter {
      * Returns a buffer with room for a frame. It begins a new buffer instead of growing the last,
      * which would copy the entries again.
      */
-    private ByteBuf room(int size) {
-        ByteBuf last = burst;
+    private ByteBuf bufferWithRoom(int size) {
+        ByteBuf last = buffer;
         if (last != null && last.writableBytes() >= size) {
             return last;
         }
         if (last != null) {
-            burst = null;
+            buffer = null;
             wire.write(last);
         }
         ByteBuf next =
-                wire.allocate(last == null ? size + FIRST_BYTES : Math.max(size, BURST_BYTES));
-        burst = next;
+                wire.allocate(
+                        last == null ? size + FIRST_SPARE_BYTES : Math.max(size, BUFFER_BYTES));
+        buffer = next;
         return next;
     }
 
     void flush() {
-        ByteBuf last = burst;
+        ByteBuf last = buffer;
         if (last != null) {
-            burst = null;
+            buffer = null;
             wire.write(last);
             wire.flush();
         }
     }
 
     void close() {
-        if (burst != null) {
-            burst.release();
-            burst = null;
+        if (buffer != null) {
+            buffer.release();
+            buffer = null;
         }
         wire.close();
     }

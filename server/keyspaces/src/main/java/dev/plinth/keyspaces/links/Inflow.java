@@ -13,11 +13,12 @@ import java.util.function.Predicate;
 
 /**
  * Receives the messages for one replica from its counterpart on one link. It restores the order of
- * appends and proposals that came over different lanes. It also counts the bytes that raft has
- * taken, which the sender needs for its flow control. Only for the thread of {@link Links}.
+ * appends and proposals that came over different lanes, which are the link's two connections. It
+ * also counts the bytes that raft has taken, which the sender needs for its flow control. Only for
+ * the thread of {@link Links}.
  */
 final class Inflow {
-    /** How much raft must have taken before the sender is told. */
+    /** The sender gets a report once raft has taken this many further bytes. */
     private static final long REPORT_BYTES = 32 << 10;
 
     private record Early(long sequence, Message message, long bytes) {}
@@ -37,11 +38,11 @@ final class Inflow {
     private final AtomicLong takenBytes = new AtomicLong();
     private long earlyBytes;
     private long arrivedBytes;
-    private long sequence;
+    private long nextSequence;
     private volatile long reportedBytes;
 
     /**
-     * @param reportDue runs on any thread when {@link #takeReport} has news
+     * @param reportDue runs on any thread when {@link #takeReport} has something to report
      */
     Inflow(
             MessageReceiver receiver,
@@ -54,23 +55,29 @@ final class Inflow {
         this.reportDue = reportDue;
     }
 
+    /** Queues a message for {@link #deliver}, unless the gate refuses it. */
     void add(Message message) {
         if (gate.test(message)) {
             arrived.add(message);
         }
     }
 
+    /**
+     * Adds an append or a proposal with the sequence number {@code number}. If it is early, it
+     * waits for its predecessors.
+     */
     void addData(long number, Message message, long bytes) throws StreamFormatException {
-        if (number != sequence) {
-            if (number < sequence || earlyBytes >= Outflow.WINDOW_BYTES) {
-                throw new StreamFormatException("got data " + number + " instead of " + sequence);
+        if (number != nextSequence) {
+            if (number < nextSequence || earlyBytes >= Outflow.WINDOW_BYTES) {
+                throw new StreamFormatException(
+                        "got data " + number + " instead of " + nextSequence);
             }
             early.add(new Early(number, message, bytes));
             earlyBytes += bytes;
             return;
         }
         addNext(message, bytes);
-        while (!early.isEmpty() && early.getFirst().sequence() == sequence) {
+        while (!early.isEmpty() && early.getFirst().sequence() == nextSequence) {
             Early next = early.removeFirst();
             earlyBytes -= next.bytes();
             addNext(next.message(), next.bytes());
@@ -78,10 +85,11 @@ final class Inflow {
     }
 
     private void addNext(Message message, long bytes) {
-        sequence++;
-        // At the limit, drop appends, which raft sends again. It does not repeat proposals.
+        nextSequence++;
+        // When the buffers are full, drop appends, which raft sends again, but not proposals, which
+        // it does not. A dropped append counts as taken, so that the sender can go on.
         if (message.type() != MessageType.PROP && share.isFull()) {
-            count(bytes);
+            countTaken(bytes);
             return;
         }
         share.add(bytes);
@@ -89,7 +97,7 @@ final class Inflow {
         add(message);
     }
 
-    /** Passes on what has arrived. */
+    /** Passes the queued messages to the replica. */
     void deliver() {
         long bytes = arrivedBytes;
         arrivedBytes = 0;
@@ -98,7 +106,7 @@ final class Inflow {
                         ? () -> {}
                         : () -> {
                             share.add(-bytes);
-                            count(bytes);
+                            countTaken(bytes);
                         };
         List<Message> messages =
                 arrived.size() == 1 ? List.of(arrived.getFirst()) : List.copyOf(arrived);
@@ -108,8 +116,8 @@ final class Inflow {
         }
     }
 
-    /** Any thread. */
-    private void count(long bytes) {
+    /** Counts bytes that raft has taken, or that were dropped. Any thread may call this. */
+    private void countTaken(long bytes) {
         if (takenBytes.addAndGet(bytes) - reportedBytes >= REPORT_BYTES) {
             reportDue.run();
         }

@@ -5,9 +5,12 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * A limit for the data that waits in the links of all keyspaces. Once it is reached, each keyspace
  * can still have one message waiting, or a few small ones. So keyspaces that are stuck do not stop
- * the others. Any thread.
+ * the others. Any thread may use it.
  */
 final class LinkBufferLimit {
+    /**
+     * A keyspace that holds less than this may add a message, even if the total is at the limit.
+     */
     private static final long ALWAYS_BYTES = 64 << 10;
 
     private final long bytesMax;
@@ -21,7 +24,7 @@ final class LinkBufferLimit {
         return total.get();
     }
 
-    /** What one keyspace holds. */
+    /** Counts the waiting bytes of one keyspace. */
     final class Share {
         private long held;
         private boolean isClosed;

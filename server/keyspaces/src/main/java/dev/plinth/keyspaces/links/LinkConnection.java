@@ -8,8 +8,9 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One of the two connections of a {@link LinkSession}. The socket code calls its public methods to
- * report what happens on the connection. Only for the thread of {@link Links}.
+ * One of the two connections, called <em>lanes</em>, of a {@link LinkSession} between two members.
+ * The socket code calls its public methods to report what happens on the connection. Only for the
+ * thread of {@link Links}.
  */
 public final class LinkConnection {
     private final LinkSession session;
@@ -42,7 +43,10 @@ public final class LinkConnection {
         return lane;
     }
 
-    /** Sets what ends an attempt to open this connection, if the link gives it up. */
+    /**
+     * Sets the action that aborts the attempt to open this connection. It runs if the session ends
+     * before the connection is open.
+     */
     public void whenClosed(Runnable action) {
         abort = action;
         if (session.isClosed()) {
@@ -61,13 +65,17 @@ public final class LinkConnection {
         session.opened(lane);
     }
 
-    /** Reads all bytes. The caller keeps the buffer. */
+    /**
+     * Handles received bytes, and consumes all of them while the session is open. The caller still
+     * owns the buffer.
+     */
     public void received(ByteBuf bytes) {
         if (session.isClosed() || writer == null) {
             return;
         }
         if (clock.monotonicNanos() - heardNanos >= MessageReceiver.PROPOSAL_WAIT_NANOS_MAX) {
-            // This process was frozen. The callers of the proposals in here may have given up.
+            // The other side sends regularly, so this process was probably frozen. The clients of
+            // the proposals in this data may have given up.
             session.close("the received data is too old");
             return;
         }
@@ -79,7 +87,10 @@ public final class LinkConnection {
         }
     }
 
-    /** Passes on all that has arrived together, which costs each keyspace one turn. */
+    /**
+     * Passes the received messages to their replicas. Call this after a series of reads, so that
+     * each replica gets its messages as one batch.
+     */
     public void readComplete() {
         session.deliver();
     }
@@ -88,12 +99,15 @@ public final class LinkConnection {
         session.scheduleWrites();
     }
 
-    /** The connection has ended, or could not be opened. */
+    /** Reports that the connection has ended, or could not be opened. */
     public void closed(String reason) {
         session.close(reason);
     }
 
-    /** No replica runs at the address: nobody listens there, or a member without keyspaces. */
+    /**
+     * Reports that no replica runs at the dialed address: either nobody listens there, or the
+     * member there runs no keyspaces.
+     */
     public void refused(String reason) {
         if (!session.isClosed()) {
             session.close(reason);
@@ -101,6 +115,7 @@ public final class LinkConnection {
         }
     }
 
+    /** Notes a sign of life from the other side. */
     void hear() {
         heardNanos = clock.monotonicNanos();
         silentTicks = 0;

@@ -3,8 +3,8 @@ package dev.plinth.keyspaces.links;
 /** Opens connections to other members, which pass them to {@link Links#accept}. */
 public interface LinkDialer {
     /**
-     * Later calls {@link LinkConnection#opened}, {@link LinkConnection#refused} or {@link
-     * LinkConnection#closed}, or nothing if the member is silent.
+     * Starts to connect to a peer URL. It later calls {@link LinkConnection#opened}, {@link
+     * LinkConnection#refused} or {@link LinkConnection#closed}, or nothing if the member is silent.
      */
     void dial(String url, LinkConnection connection);
 }

@@ -7,8 +7,9 @@ package dev.plinth.keyspaces.links;
  *  kind (1 byte), sequence (7) | cluster ID (8) | sender's run (4), receiver's run (4) | value (8)
  * </pre>
  *
- * <p>A <em>run</em> names one start of a replica, so that no frame for a stopped replica reaches it
- * after a restart.
+ * <p>A <em>run</em> is a number that identifies one start of a replica, so that no frame for a
+ * stopped replica reaches it after a restart. Only {@code DATA} frames have a sequence number. The
+ * meaning of the value depends on the kind.
  */
 final class LinkFrame {
     static final int HEADER_BYTES = 4 * Long.BYTES;
@@ -18,7 +19,8 @@ final class LinkFrame {
     enum Kind {
         /**
          * Keeps the connection alive. With a cluster ID, it also asks the receiver to start that
-         * replica first. Release 0.4.0 ignores the ID, but would refuse another kind of frame.
+         * replica first. Release 0.4.0 ignores the ID, but would refuse a new kind of frame for
+         * that request.
          */
         BEAT,
         /** A replica runs at the sender. The value is its ID. */
@@ -29,14 +31,18 @@ final class LinkFrame {
         LISTED,
         /**
          * The value is the number of bytes of {@code DATA} that raft has taken so far. The first
-         * such frame also confirms both runs.
+         * such frame also shows that its sender knows the runs of both replicas, and is ready for
+         * messages.
          */
         TAKEN,
         /** The receiver's replica was removed from its group. */
         REMOVED,
         /** The value is the length of a message that follows. */
         MESSAGE,
-        /** The same for an append or a proposal. These keep their order, also across lanes. */
+        /**
+         * Like {@code MESSAGE}, for an append or a proposal. The receiver restores their order by
+         * the sequence number, even if they took different connections.
+         */
         DATA
     }
 

@@ -2,8 +2,14 @@ package dev.plinth.keyspaces.links;
 
 /** The two connections of a link, in the order in which they are opened. */
 public enum LinkLane {
-    /** Large appends and proposals, and those of a keyspace that has much on its way. */
+    /**
+     * Carries large appends and proposals, and also small ones of a keyspace that has much data in
+     * flight.
+     */
     BULK,
-    /** All other messages, and the link's own frames. Its silence ends the link. */
+    /**
+     * Carries all other messages, and the link's own frames. If it is silent for an election
+     * timeout, the link is closed.
+     */
     SMALL
 }

@@ -16,8 +16,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * One lifetime of a link: two connections between two members, which begin and end together.
  * Nothing is lost on the way while a session lasts. Each session begins with both sides' lists of
- * replicas, so no news about a replica can be missed. Only for the thread of {@link Links}, except
- * where a method says so.
+ * replicas, so no news about a replica can be missed.
+ *
+ * <p>The connections are called <em>lanes</em>: {@code bulk} carries large messages, and {@code
+ * small} the rest. Each keyspace that runs on both members has a {@link Contact}, which waits in a
+ * lane's queue (<em>line</em>) for its turn to write.
+ *
+ * <p>Only for the thread of {@link Links}, except where a method says so.
  */
 final class LinkSession {
     private final Links links;
@@ -65,6 +70,10 @@ final class LinkSession {
         return lane == LinkLane.BULK ? bulk : small;
     }
 
+    /**
+     * Reports that a lane is open. The bulk lane opens first, so the small one completes the
+     * session.
+     */
     void opened(LinkLane lane) {
         if (lane == LinkLane.BULK) {
             link.halfOpened(this);
@@ -75,6 +84,7 @@ final class LinkSession {
         }
     }
 
+    /** Starts to use the open session, and tells the other member which replicas run here. */
     void begin() {
         isBegun = true;
         ticks = 0;
@@ -85,20 +95,37 @@ final class LinkSession {
     }
 
     private void announce(LinkFrame.Kind kind, LinkedReplica replica) {
-        small.writer().write(kind, replica.clusterId(), replica.run(), 0, replica.id());
+        small.writer()
+                .write(
+                        kind,
+                        replica.clusterId(),
+                        replica.run(),
+                        /* receiverRun= */ 0,
+                        replica.id());
         scheduleWrites();
     }
 
     private void signal(LinkConnection connection, LinkFrame.Kind kind) {
-        connection.writer().write(kind, 0, 0, 0, 0);
+        connection
+                .writer()
+                .write(
+                        kind,
+                        /* clusterId= */ 0,
+                        /* senderRun= */ 0,
+                        /* receiverRun= */ 0,
+                        /* value= */ 0);
         scheduleWrites();
     }
 
     void started(LinkedReplica replica) {
         announce(LinkFrame.Kind.PRESENT, replica);
-        pair(replica.clusterId());
+        openContact(replica.clusterId());
     }
 
+    /**
+     * Asks the other member to start its replica of a keyspace, if a client waits for it here. The
+     * request is a BEAT with the keyspace's cluster ID.
+     */
     void requestIfAwaited(LinkedReplica replica) {
         if (replica.isAwaited()) {
             announce(LinkFrame.Kind.BEAT, replica);
@@ -106,11 +133,12 @@ final class LinkSession {
     }
 
     void stopped(LinkedReplica replica) {
-        unpair(replica.clusterId());
+        closeContact(replica.clusterId());
         announce(LinkFrame.Kind.ABSENT, replica);
     }
 
-    private void pair(long clusterId) {
+    /** Creates a keyspace's contact, if its replicas run on both members. */
+    private void openContact(long clusterId) {
         LinkedReplica replica = links.replica(clusterId);
         MemberLink.Remote remote = link.confirmedRemote(clusterId);
         if (replica != null && remote != null) {
@@ -121,7 +149,7 @@ final class LinkSession {
         }
     }
 
-    private void unpair(long clusterId) {
+    private void closeContact(long clusterId) {
         Contact contact = contacts.remove(clusterId);
         if (contact != null) {
             contact.close();
@@ -145,14 +173,15 @@ final class LinkSession {
                                     + MemberIds.text(frame.value)
                                     + " belongs to another member");
                 }
-                unpair(frame.clusterId);
+                closeContact(frame.clusterId);
                 link.present(frame.clusterId, new MemberLink.Remote(frame.value, frame.senderRun));
-                pair(frame.clusterId);
+                openContact(frame.clusterId);
             }
             case ABSENT -> {
-                unpair(frame.clusterId);
+                closeContact(frame.clusterId);
                 link.absent(frame.clusterId);
             }
+            // The list is complete, so the replicas that it has not named have stopped.
             case LISTED -> link.endUnconfirmed();
             case TAKEN, REMOVED, MESSAGE, DATA -> {
                 Contact contact = contacts.get(frame.clusterId);
@@ -163,7 +192,7 @@ final class LinkSession {
         }
     }
 
-    void hasArrivals(Contact contact) {
+    void queueDelivery(Contact contact) {
         arrivals.add(contact);
     }
 
@@ -174,7 +203,7 @@ final class LinkSession {
         arrivals.clear();
     }
 
-    /** Any thread. */
+    /** Any thread may call this. */
     void enterSmallLine(Contact contact) {
         smallLine.add(contact);
         scheduleWrites();
@@ -184,7 +213,7 @@ final class LinkSession {
         bulkLine.add(contact);
     }
 
-    /** Any thread. */
+    /** Any thread may call this. */
     void scheduleWrites() {
         if (!areWritesScheduled.get() && areWritesScheduled.compareAndSet(false, true)) {
             links.execute(writes);
@@ -199,7 +228,7 @@ final class LinkSession {
         try {
             writeLanes(small.writer(), bulk.writer());
         } catch (RuntimeException | Error fault) {
-            // Something may be lost, which only the end of the session makes known.
+            // A frame may have been lost, and only the end of the session tells both sides so.
             close(String.valueOf(fault));
         }
     }
@@ -229,8 +258,9 @@ final class LinkSession {
             close("the connection for large messages is silent");
         } else {
             beat(small);
-            // This beat goes by the clock and not by ticks: the other member takes seconds of
-            // silence for a frozen process, and the ticks of a busy process come late.
+            // This beat goes by the clock and not by ticks: the ticks of a busy process come late,
+            // and after seconds of silence the other member would conclude that it was frozen
+            // itself, and close the session.
             long now = links.clock().monotonicNanos();
             if (now - bulkBeatNanos >= limits.second() * links.tickNanos()) {
                 bulkBeatNanos = now;
@@ -239,7 +269,10 @@ final class LinkSession {
         }
     }
 
-    /** Sends a sign of life, unless the wire is full. Its data then serves the same purpose. */
+    /**
+     * Sends a sign of life, unless the send buffer is full. The waiting data then serves the same
+     * purpose.
+     */
     private void beat(LinkConnection connection) {
         if (connection.writer().isWritable()) {
             signal(connection, LinkFrame.Kind.BEAT);

@@ -9,10 +9,13 @@ import io.netty.buffer.ByteBuf;
 public interface LinkWire {
     ByteBuf allocate(int bytes);
 
-    /** Whether the send buffer has room. After false, {@link LinkConnection#writable} follows. */
+    /**
+     * Whether the send buffer has room. If not, the wire calls {@link LinkConnection#writable} once
+     * it has room again.
+     */
     boolean isWritable();
 
-    /** Takes over the buffer. */
+    /** Queues frames until {@link #flush}. The wire releases the buffer. */
     void write(ByteBuf frames);
 
     void flush();

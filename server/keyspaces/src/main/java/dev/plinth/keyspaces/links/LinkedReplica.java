@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The raft transport of one replica. It sends messages over the {@link Links} to the keyspace's
- * replicas on other members. Any thread.
+ * replicas on other members. It has a {@link Contact} for each of them that it can reach. Any
+ * thread may use it.
  */
 public final class LinkedReplica implements PeerTransport, AutoCloseable {
     /** Sends snapshots, which do not travel on links. */
@@ -27,7 +28,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
          */
         boolean offer(Message message, long memberId);
 
-        /** The replica is in contact again, possibly after a restart. */
+        /** Reports that a replica is in contact again, possibly after a restart. */
         default void returned(long replicaId) {}
     }
 
@@ -43,9 +44,9 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
     /** An array, because there are few contacts, and a map would box the ID for each message. */
     private volatile Contact[] contacts = {};
 
-    // Guarded by this. raft does not repeat proposals, so they wait while a link is reopened.
-    private @Nullable MessageQueue held;
-    private long heldFor;
+    // Guarded by this. Raft does not repeat proposals, so they wait here while a link is reopened.
+    private @Nullable MessageQueue heldProposals;
+    private long heldForReplicaId;
     private boolean isAwaited;
     private boolean isStarted;
     private boolean isClosed;
@@ -75,6 +76,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         return id;
     }
 
+    /** The number that identifies this start of the replica. */
     int run() {
         return run;
     }
@@ -83,11 +85,12 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         return receiver;
     }
 
+    /** Counts the received bytes that this replica's raft loop has not taken yet. */
     LinkBufferLimit.Share untaken() {
         return untaken;
     }
 
-    /** Knows the replicas that the group has removed. */
+    /** The filter for incoming messages, which knows the replicas that the group has removed. */
     public MessageFilter gate() {
         return gate;
     }
@@ -131,19 +134,19 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         if (gainedMeanwhile != null && gainedMeanwhile.offer(proposal)) {
             return;
         }
-        MessageQueue queue = held;
-        if (queue == null || heldFor != proposal.to()) {
+        MessageQueue queue = heldProposals;
+        if (queue == null || heldForReplicaId != proposal.to()) {
             queue = new MessageQueue(links.clock());
-            held = queue;
-            heldFor = proposal.to();
+            heldProposals = queue;
+            heldForReplicaId = proposal.to();
         }
         var _ = queue.offer(proposal);
     }
 
     private synchronized @Nullable MessageQueue takeHeld(long replicaId) {
-        MessageQueue queue = heldFor == replicaId ? held : null;
+        MessageQueue queue = heldForReplicaId == replicaId ? heldProposals : null;
         if (queue != null) {
-            held = null;
+            heldProposals = null;
         }
         return queue;
     }
@@ -164,7 +167,10 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         }
     }
 
-    /** While this is set, members that have not started their replica are asked to do so. */
+    /**
+     * Sets whether a client waits for this keyspace. While one does, members that have not started
+     * their replica are asked to do so.
+     */
     public synchronized void setAwaited(boolean isAwaitedNow) {
         if (isAwaitedNow && !isAwaited) {
             links.execute(() -> links.awaited(this));
@@ -190,6 +196,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
                 : OptionalLong.of(contact.sinceNanos());
     }
 
+    /** Whether the process of a replica's member is still warming up. */
     @Override
     public boolean isCold(long replicaId) {
         Contact contact = contact(replicaId);
@@ -203,6 +210,7 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         return gate.removed();
     }
 
+    /** Adds a contact that has become ready, and sends it the proposals that have waited for it. */
     void gained(Contact contact) {
         synchronized (this) {
             MessageQueue queue = takeHeld(contact.remoteId());
@@ -232,6 +240,9 @@ public final class LinkedReplica implements PeerTransport, AutoCloseable {
         receiver.contactChanged();
     }
 
+    /**
+     * Reports that another replica has stopped, and drops the proposals that have waited for it.
+     */
     void ended(long replicaId) {
         var _ = takeHeld(replicaId);
         receiver.ended(replicaId);

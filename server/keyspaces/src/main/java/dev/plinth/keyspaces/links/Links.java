@@ -18,16 +18,17 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member's links to all other members. A link is two connections that carry the raft messages of
- * all keyspaces. The links exist while a replica runs here. One thread does all the work, and only
- * it may call the methods, except for those that say "Any thread".
+ * A member's links to all other members. A link is two connections, called <em>lanes</em>, that
+ * carry the raft messages of all keyspaces. The links exist while a replica runs here. One thread
+ * does all the work, and only it may call the methods, except for those whose comments say
+ * otherwise.
  */
 public final class Links {
     /**
      * What the links need.
      *
-     * @param members those of the main store, as far as this member knows
-     * @param thread runs tasks in order, and never within the call
+     * @param members returns the members of the main store, as far as this member knows
+     * @param thread the links' one thread. It runs tasks in order, and never inside {@code execute}
      */
     public record Environment(
             Supplier<ClusterView> members,
@@ -38,23 +39,29 @@ public final class Links {
             Log log) {}
 
     /**
-     * The limits.
+     * The timeouts and the buffer limit of the links.
      *
      * @param heartbeatNanos raft's tick
-     * @param bytesMax for the appends that wait to be sent, and again for those that wait for raft
+     * @param bytesMax the limit for the appends that wait to be sent. The received ones that wait
+     *     for raft have a second limit of the same size
      */
     public record Settings(long heartbeatNanos, long electionNanos, long bytesMax) {}
 
     /**
      * Times as numbers of ticks.
      *
+     * @param second one second
+     * @param election the election timeout
      * @param patience how long to wait for a handshake, and for a sign of life on the bulk lane
      */
     record Ticks(long second, long election, long patience) {}
 
     private static final long SECOND_NANOS = 1_000_000_000L;
 
-    /** The most links to members that this one does not know. A caller can claim any ID. */
+    /**
+     * The maximum number of links to members that this one does not know. There must be a limit,
+     * because whoever dials can claim any ID.
+     */
     private static final int STRANGERS_MAX = 64;
 
     private final long localId;
@@ -66,7 +73,7 @@ public final class Links {
     private final AtomicInteger runs;
     private final Map<Long, LinkedReplica> replicas = new LinkedHashMap<>();
     private final Map<Long, MemberLink> links = new LinkedHashMap<>();
-    private @Nullable ClusterView followed;
+    private @Nullable ClusterView lastMembers;
     private volatile LongConsumer onRequest = _ -> {};
     private volatile LongPredicate isCold = _ -> false;
     private boolean isClosed;
@@ -87,8 +94,9 @@ public final class Links {
     }
 
     /**
-     * Makes a replica's transport. With it, the replica may quiesce: see {@link
-     * Consensus#allowQuiescence}. Close an earlier one of the same keyspace first. Any thread.
+     * Makes a replica's transport. With this transport, an idle replica may stop its ticks and
+     * heartbeats: see {@link Consensus#allowQuiescence}. Close an earlier transport of the same
+     * keyspace first. Any thread may call this.
      */
     public LinkedReplica attach(
             long clusterId,
@@ -100,27 +108,28 @@ public final class Links {
     }
 
     /**
-     * Sets what gets the cluster ID of a replica that another member {@linkplain
-     * LinkedReplica#setAwaited asks for}. It must not block. Any thread.
+     * Sets the listener that gets the cluster ID of a keyspace whose replica another member
+     * {@linkplain LinkedReplica#setAwaited asks} this one to start. It must not block. Any thread
+     * may call this.
      */
     public void onRequest(LongConsumer listener) {
         onRequest = listener;
     }
 
     /**
-     * Sets the test of whether a member's process is still warming up. It also covers this member.
-     * Any thread.
+     * Sets the test of whether a member's process is still warming up. The test is also asked about
+     * this member. Any thread may call this.
      */
     public void askForColdMembers(LongPredicate isMemberCold) {
         isCold = isMemberCold;
     }
 
-    /** Any thread. */
+    /** Any thread may call this. */
     boolean isCold(long memberId) {
         return isCold.test(memberId);
     }
 
-    /** Any thread. */
+    /** Any thread may call this. */
     boolean isSelfCold() {
         return isCold(localId);
     }
@@ -130,19 +139,19 @@ public final class Links {
         return tickNanos;
     }
 
-    /** Sends signs of life, notices silence, and follows the members. */
+    /** Sends signs of life, notices silence, and adds and removes links as the members change. */
     public void tick() {
         if (replicas.isEmpty()) {
             return;
         }
-        followMembers();
+        updateLinksToMembers();
         links.values().forEach(MemberLink::tick);
         links.values().removeIf(MemberLink::isUnused);
     }
 
     /**
      * Takes a connection that another member has dialed. Call {@link LinkConnection#opened} next. A
-     * member that this one does not know yet is welcome, because it may lead keyspaces already.
+     * member that this one does not know yet is accepted, because it may lead keyspaces already.
      *
      * @return null if it is refused
      */
@@ -158,14 +167,16 @@ public final class Links {
                 || isOneTooMany) {
             return null;
         }
-        return link(memberId).accept(sessionId, lane);
+        return linkTo(memberId).accept(sessionId, lane);
     }
 
     public boolean hasReplicas() {
         return !replicas.isEmpty();
     }
 
-    /** Size of the appends and proposals that count against the limits. Any thread. */
+    /**
+     * Size of the appends and proposals that count against the limits. Any thread may call this.
+     */
     public long waitingBytes() {
         return queued.bytes() + untaken.bytes();
     }
@@ -180,19 +191,19 @@ public final class Links {
     private void closeLinks() {
         links.values().forEach(link -> link.close("no replica runs here"));
         links.clear();
-        followed = null;
+        lastMembers = null;
     }
 
-    private MemberLink link(long memberId) {
+    private MemberLink linkTo(long memberId) {
         return links.computeIfAbsent(memberId, id -> new MemberLink(this, id, environment.log()));
     }
 
-    private void followMembers() {
+    private void updateLinksToMembers() {
         ClusterView members = environment.members().get();
-        if (members.equals(followed)) {
+        if (members.equals(lastMembers)) {
             return;
         }
-        followed = members;
+        lastMembers = members;
         for (long id : members.removed()) {
             MemberLink gone = links.remove(id);
             if (gone != null) {
@@ -201,7 +212,7 @@ public final class Links {
         }
         for (ClusterMember member : members.members().values()) {
             if (member.id() != localId) {
-                link(member.id()).setUrls(member.peerUrls());
+                linkTo(member.id()).setUrls(member.peerUrls());
             }
         }
     }
@@ -216,13 +227,18 @@ public final class Links {
         }
         replicas.put(replica.clusterId(), replica);
         forEachSession(session -> session.started(replica));
-        followMembers();
+        updateLinksToMembers();
     }
 
+    /**
+     * Asks the other members to start their replicas of this keyspace, because a client waits for
+     * it.
+     */
     void awaited(LinkedReplica replica) {
         forEachSession(session -> session.requestIfAwaited(replica));
     }
 
+    /** Handles another member's request to start a keyspace's replica here. */
     void requested(long clusterId) {
         if (!replicas.containsKey(clusterId)) {
             onRequest.accept(clusterId);
@@ -257,12 +273,12 @@ public final class Links {
         return replicas.get(clusterId);
     }
 
-    /** Any thread. */
+    /** Any thread may call this. */
     void execute(Runnable task) {
         environment.thread().execute(task);
     }
 
-    /** Any thread. */
+    /** Returns a number that identifies one start of a replica. Any thread may call this. */
     int newRun() {
         return runs.incrementAndGet();
     }
@@ -287,10 +303,12 @@ public final class Links {
         return ticks;
     }
 
+    /** The limit for appends that wait to be sent. */
     LinkBufferLimit queued() {
         return queued;
     }
 
+    /** The limit for received data that raft has not taken yet. */
     LinkBufferLimit untaken() {
         return untaken;
     }

@@ -9,9 +9,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a {@link LinkSession} with another member open, and knows which replicas run there. Both
- * members dial, because only a refusal shows that a process has ended. If both succeed, the session
- * that the member with the lower ID has dialed stays. Only for the thread of {@link Links}.
+ * Keeps a {@link LinkSession} with another member open, and knows which replicas run there. A
+ * session is two connections, called <em>lanes</em>. Both members dial, because only a refused
+ * connection shows that the other process has ended. If both succeed, the session that the member
+ * with the lower ID has dialed stays. Only for the thread of {@link Links}.
  */
 final class MemberLink {
     /** One start of a replica at the other member. */
@@ -21,17 +22,21 @@ final class MemberLink {
     private final long memberId;
     private final Log log;
 
-    /** What the current session has announced, by cluster ID. */
+    /** The remote replicas that the current session has announced, by cluster ID. */
     private final Map<Long, Remote> confirmed = new HashMap<>();
 
-    /** What earlier sessions have announced, and what may still run. */
+    /** The remote replicas that only earlier sessions have announced. They may still run. */
     private final Map<Long, Remote> unconfirmed = new HashMap<>();
 
     private List<String> urls = List.of();
-    private int urlAt;
+    private int urlIndex;
     private @Nullable LinkSession current;
     private boolean isCurrentDialed;
+
+    /** The session that this member has dialed, while it is being opened. */
     private @Nullable LinkSession dialed;
+
+    /** The session that the other member has dialed, while it is being opened. */
     private @Nullable LinkSession accepted;
 
     /** Ticks since the last session, or since this link was made. */
@@ -45,7 +50,7 @@ final class MemberLink {
         this.log = log.with("remote-peer-id", MemberIds.text(memberId));
     }
 
-    /** Any thread. */
+    /** Any thread may call this. */
     long memberId() {
         return memberId;
     }
@@ -62,7 +67,7 @@ final class MemberLink {
     void setUrls(List<String> newUrls) {
         if (!newUrls.equals(urls)) {
             urls = newUrls;
-            urlAt = 0;
+            urlIndex = 0;
             dial();
         }
     }
@@ -79,7 +84,7 @@ final class MemberLink {
         if (urls.isEmpty()) {
             connection.closed("the member has no URL");
         } else {
-            links.dialer().dial(urls.get(urlAt), connection);
+            links.dialer().dial(urls.get(urlIndex), connection);
         }
     }
 
@@ -108,6 +113,7 @@ final class MemberLink {
         }
     }
 
+    /** Makes a session the current one, now that both of its lanes are open. */
     void opened(LinkSession session) {
         boolean isDialed = session.equals(dialed);
         boolean isOursPreferred = Long.compareUnsigned(links.localId(), memberId) < 0;
@@ -141,12 +147,14 @@ final class MemberLink {
             if (!isClosed) {
                 log.warn("lost the link for keyspaces", "error", reason);
             }
+            // After a shorter session, the next tick dials, so that failures do not cause a busy
+            // loop.
             if (session.hasLastedATick()) {
                 dial();
             }
         } else if (session.equals(dialed)) {
             dialed = null;
-            urlAt = urls.isEmpty() ? 0 : (urlAt + 1) % urls.size();
+            urlIndex = urls.isEmpty() ? 0 : (urlIndex + 1) % urls.size();
             log.debug("failed to open the link for keyspaces", "error", reason);
         } else if (session.equals(accepted)) {
             accepted = null;
@@ -183,6 +191,10 @@ final class MemberLink {
         return confirmed.get(clusterId);
     }
 
+    /**
+     * Notes that a replica runs at the other member. If another start of it was known, that one is
+     * reported as ended.
+     */
     void present(long clusterId, Remote remote) {
         unconfirmed.remove(clusterId, remote);
         absent(clusterId);
@@ -190,8 +202,8 @@ final class MemberLink {
     }
 
     void absent(long clusterId) {
-        ended(clusterId, unconfirmed.remove(clusterId));
-        ended(clusterId, confirmed.remove(clusterId));
+        reportEnded(clusterId, unconfirmed.remove(clusterId));
+        reportEnded(clusterId, confirmed.remove(clusterId));
     }
 
     /** Notes that an attempt to dial has shown that no replica runs at the member's address. */
@@ -201,13 +213,13 @@ final class MemberLink {
         }
     }
 
-    /** Reports the remote replicas that the current session has not announced as ended. */
+    /** Tells the local replicas that the {@link #unconfirmed} remote replicas have ended. */
     void endUnconfirmed() {
-        unconfirmed.forEach(this::ended);
+        unconfirmed.forEach(this::reportEnded);
         unconfirmed.clear();
     }
 
-    private void ended(long clusterId, @Nullable Remote remote) {
+    private void reportEnded(long clusterId, @Nullable Remote remote) {
         LinkedReplica replica = links.replica(clusterId);
         if (remote != null && replica != null) {
             replica.ended(remote.replicaId());

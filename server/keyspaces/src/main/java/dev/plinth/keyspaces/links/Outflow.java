@@ -12,8 +12,12 @@ import org.jspecify.annotations.Nullable;
  * Queues and writes the messages from one replica to its counterpart on one link. Appends and
  * proposals are called <em>data</em>, and have flow control: at most a window of data is on its way
  * until the receiver reports that its raft loop has taken it. So a receiver never has to stop
- * reading, which would hold up other keyspaces. Only for the thread of {@link Links}, except for
- * {@link #offer}.
+ * reading, which would hold up other keyspaces.
+ *
+ * <p>A link has two connections, called <em>lanes</em>: one for small messages and one for bulk
+ * data. The keyspaces take turns at each.
+ *
+ * <p>Only for the thread of {@link Links}, except for {@link #offer}.
  */
 final class Outflow {
     static final long WINDOW_BYTES = 2 * PeerTransport.IN_FLIGHT_BYTES_MAX;
@@ -21,8 +25,8 @@ final class Outflow {
     /** The largest data on the small lane, and about how much a keyspace writes there in a turn. */
     static final int SMALL_BYTES = 32 << 10;
 
-    /** A keyspace with more on its way uses the bulk lane. */
-    private static final long LIGHT_BYTES = 128 << 10;
+    /** A keyspace with more data than this on its way uses the bulk lane, even for small data. */
+    private static final long SMALL_LANE_IN_FLIGHT_MAX = 128 << 10;
 
     /**
      * The bytes that each turn at the bulk lane allows a keyspace to write, as in deficit round
@@ -40,7 +44,9 @@ final class Outflow {
     private final MessageQueue data;
     private boolean isClosed;
 
+    /** The next data to write, which has already left its queue. */
     private @Nullable Message head;
+
     private int headBytes;
     private long sequence;
     private long sentBytes;
@@ -56,7 +62,7 @@ final class Outflow {
         this.data = new MessageQueue(clock);
     }
 
-    /** Queues a message, and returns false if it was dropped. Any thread. */
+    /** Queues a message, and returns false if it was dropped. Any thread may call this. */
     synchronized boolean offer(Message message) {
         if (isClosed) {
             return false;
@@ -89,10 +95,13 @@ final class Outflow {
         takenBytes = bytes;
     }
 
-    /** The lane for the next data; null if there is none, or if it must wait. */
+    /**
+     * Takes the next data from the queue if the window has room, and returns the lane for it.
+     * Returns null if there is no data, or if it must wait.
+     */
     @Nullable LinkLane nextLane() {
-        long underWay = sentBytes - takenBytes;
-        if (head == null && underWay < WINDOW_BYTES) {
+        long inFlightBytes = sentBytes - takenBytes;
+        if (head == null && inFlightBytes < WINDOW_BYTES) {
             Message next = pollData();
             head = next;
             headBytes = next == null ? 0 : FrameWriter.size(next);
@@ -100,17 +109,26 @@ final class Outflow {
         if (head == null) {
             return null;
         }
-        return headBytes <= SMALL_BYTES && underWay <= LIGHT_BYTES ? LinkLane.SMALL : LinkLane.BULK;
+        return headBytes <= SMALL_BYTES && inFlightBytes <= SMALL_LANE_IN_FLIGHT_MAX
+                ? LinkLane.SMALL
+                : LinkLane.BULK;
     }
 
-    /** Takes a turn at the small lane. Returns whether there may be more for it. */
+    /** Takes a turn at the small lane. Returns whether more may be waiting for that lane. */
     boolean writeSmall(FrameWriter out) {
         long left = SMALL_BYTES;
         while (left > 0) {
             Message message = pollUrgent();
             if (message != null) {
                 int size = FrameWriter.size(message);
-                out.write(LinkFrame.Kind.MESSAGE, 0, clusterId, localRun, remoteRun, message, size);
+                out.write(
+                        LinkFrame.Kind.MESSAGE,
+                        /* sequence= */ 0,
+                        clusterId,
+                        localRun,
+                        remoteRun,
+                        message,
+                        size);
                 left -= size;
             } else if (nextLane() == LinkLane.SMALL) {
                 left -= writeHead(out);

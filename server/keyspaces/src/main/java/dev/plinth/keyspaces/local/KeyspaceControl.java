@@ -8,34 +8,41 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Changes the catalog for an operator. Any thread; nothing blocks. A refused change fails with a
- * {@code RefusedException} that says why, and has no effect. If a change moves a port or a name and
- * a member does not confirm that in time, the call also fails, but the change stays in effect.
+ * Changes the catalog for an operator. Any thread may call these methods, and none of them blocks.
+ * A refused change fails with a {@code RefusedException} that says why, and has no effect. If a
+ * change moves a port or a name and a member does not confirm that in time, the call also fails,
+ * but the change stays in effect.
  */
 public interface KeyspaceControl {
     /**
-     * Completes when the keyspace is active, and this member can serve it.
+     * Creates a keyspace. Completes when it is active, and this member can serve it.
      *
-     * @param snapshot a file from {@code snapshot save} with its content; null for an empty one
+     * @param snapshot a file from {@code snapshot save} with the keyspace's first content; null for
+     *     an empty keyspace
      */
     CompletionStage<Keyspace> create(
             String name, Address address, long quotaBytes, @Nullable Path snapshot);
 
     /**
-     * Creates a new group from the snapshot. The old one serves until the new one is active, and
-     * counts as deleted from then on.
+     * Replaces a keyspace with a new raft group that starts from the snapshot. The old group serves
+     * until the new one is active. It then counts as deleted, and keeps its files for {@code
+     * keepMillis}.
      */
     CompletionStage<Keyspace> restore(String name, Path snapshot, long keepMillis);
 
     /**
-     * Changes a keyspace, or the names of the main store, unless its address is no longer {@code
-     * before}.
+     * Changes the address and quota of a keyspace, or the names of the main store. The change is
+     * refused if the address is no longer {@code before}.
      */
     CompletionStage<Void> update(String name, Address before, Address after, long quotaBytes);
 
-    /** Changes the access policy. That needs all members, unless older ones are refused already. */
+    /**
+     * Changes the access policy. All members must be up for that, unless the cluster already
+     * refuses members of older releases.
+     */
     CompletionStage<Void> decide(AccessPolicy.Decision decision);
 
+    /** Deletes a keyspace. The members keep its files for {@code keepMillis}. */
     CompletionStage<Void> delete(long clusterId, long keepMillis);
 
     /**
@@ -44,6 +51,8 @@ public interface KeyspaceControl {
      */
     CompletionStage<Void> undelete(long clusterId);
 
-    /** Replaces this member's replica with a new one, if the others can fill it. */
+    /**
+     * Replaces this member's replica with a new one, if the other replicas can send it the data.
+     */
     CompletionStage<Void> repair(long clusterId);
 }

@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the reasons why the clients of an active keyspace are refused on this member. The status,
- * the doctor, the probes and the metrics all ask here. Any thread.
+ * the doctor, the probes and the metrics all ask here. Any thread may use it.
  *
- * @param portTrouble why a port is not open; null if it is
- * @param isFull whether a keyspace, by its cluster ID, gets no further connection
+ * @param portTrouble returns why a port is not open, or null if it is open
+ * @param isFull tests whether the keyspace with this cluster ID has used up its connections
  */
 public record KeyspaceObstacles(
         LocalKeyspaces local, IntFunction<@Nullable String> portTrouble, LongPredicate isFull) {
@@ -24,27 +24,28 @@ public record KeyspaceObstacles(
      * One obstacle.
      *
      * @param reason its name in the metrics
-     * @param text empty if a report has a field of its own for it, as for the leader and the alarms
+     * @param text its description for an operator; empty if status reports show this obstacle in a
+     *     field of its own, as they do a missing leader and the alarms
      */
     public record Found(String reason, String text) {}
 
     /** Returns the obstacles that keep clients from reaching the replica. */
     public List<Found> atFrontend(long clusterId, Address address) {
         List<Found> found = new ArrayList<>();
-        String closed = address.port() == 0 ? null : portTrouble.apply(address.port());
-        if (closed != null) {
+        String whyClosed = address.port() == 0 ? null : portTrouble.apply(address.port());
+        if (whyClosed != null) {
             found.add(
                     new Found(
                             PORT_CLOSED,
                             "port "
                                     + address.port()
                                     + " is not open: "
-                                    + closed
+                                    + whyClosed
                                     + "; it keeps trying"));
         }
-        String hold = local.fenceOn(address);
-        if (hold != null) {
-            found.add(new Found("unconfirmed", hold));
+        String fenceText = local.fenceOn(address);
+        if (fenceText != null) {
+            found.add(new Found("unconfirmed", fenceText));
         }
         if (isFull.test(clusterId)) {
             found.add(

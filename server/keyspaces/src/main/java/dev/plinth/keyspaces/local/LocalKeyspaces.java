@@ -11,7 +11,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** This member's copy of the catalog, and the replicas that run here. Any thread. */
+/**
+ * This member's copy of the catalog, and the replicas that run here. Any thread may use it. The
+ * default methods that return a constant or do nothing are for tests: {@code ControllerState}
+ * overrides them.
+ */
 public interface LocalKeyspaces {
     Catalog catalog();
 
@@ -21,17 +25,17 @@ public interface LocalKeyspaces {
     }
 
     /**
-     * Tells an operator which port or name of an address has a route fence, and which members must
-     * still confirm it; null if there is no fence.
+     * Returns a text for an operator if a port or name of this address serves nobody yet, because
+     * some members have not confirmed that it has moved here. Returns null otherwise.
      */
     default @Nullable String fenceOn(Address address) {
         return null;
     }
 
     /**
-     * Describes each member because of which this one does not refuse older members yet. Empty
-     * unless the catalog {@linkplain dev.plinth.keyspaces.catalog.CatalogStore#awaitsUpgrade awaits
-     * an upgrade}.
+     * Describes each member that may still run an older release, and so keeps the cluster from
+     * refusing such releases. Empty unless the catalog {@linkplain
+     * dev.plinth.keyspaces.catalog.CatalogStore#awaitsUpgrade awaits an upgrade}.
      */
     default List<String> olderMembers() {
         return List.of();
@@ -54,8 +58,9 @@ public interface LocalKeyspaces {
     Collection<Replica> replicas();
 
     /**
-     * Whether clients may use a replica. The new replica of a voter is a learner for a moment. Its
-     * refusals would end the clients' watches instead of sending them to another member.
+     * Whether clients may use a replica. On a member that is a voter, a new replica is a learner
+     * for a moment, and is not ready until its promotion. A learner's refusals would end the
+     * clients' watches instead of sending them to another member.
      */
     default boolean isReady(Replica replica) {
         if (!replica.isAnnounced()) {
@@ -66,12 +71,12 @@ public interface LocalKeyspaces {
     }
 
     /**
-     * A client has asked for a keyspace that does not serve here yet, so its replicas should start
-     * before the others. This does not block.
+     * Reports that a client has asked for a keyspace that does not serve here yet, so that its
+     * replicas start before those of other keyspaces. This does not block.
      */
     default void clientWaits(long clusterId) {}
 
-    /** Whether a keyspace's replica waits for its turn to start, or is starting and on its way. */
+    /** Whether a keyspace's replica waits for its turn to start, or is starting. */
     default boolean isStarting(long clusterId) {
         return false;
     }

@@ -14,13 +14,16 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses a leader's next change of its group: which replicas should join, vote or go. {@link
- * ReplicaRemovalRules} says when one may go. This member's catalog and its list of members may be
- * older than the group, so a replica that they do not know stays as it is.
+ * Chooses the next change that a leader makes in its keyspace's raft group: which replica should be
+ * added, promoted or removed. {@link ReplicaRemovalRules} says when a removal is safe. This
+ * member's catalog and its list of members may be older than the group, so a replica that they do
+ * not know stays as it is.
  *
- * @param assignments the current replica of each member
+ * @param assignments the ID of each member's current replica, by member ID, as in the catalog
  * @param leaving the members that are marked for removal
- * @param leaderId the replica that decides
+ * @param cluster the members of the main store
+ * @param group the replicas of the keyspace's group, which are its raft members
+ * @param leaderId the ID of the group's leader, which is the replica on this member
  */
 record GroupPlanner(
         Map<Long, Long> assignments,
@@ -29,13 +32,14 @@ record GroupPlanner(
         ClusterView group,
         long leaderId) {
 
-    /** Whether the group needs no change, neither a safe one nor an unsafe one. */
+    /** Whether the group needs no change at all. A change that is not safe yet counts as needed. */
     boolean isSettled() {
         return wanted().isEmpty() && !mustGo(leaderId);
     }
 
     /**
-     * The first change that is wanted and safe; null if there is none.
+     * Returns the first change that is wanted and safe. If there is none but the leader itself must
+     * go, it returns a hand-over to another voter. Otherwise it returns null.
      *
      * @param works whether the leader can rely on a replica
      * @param isCold whether a replica's process is still warming up. Such a replica becomes the
@@ -43,14 +47,14 @@ record GroupPlanner(
      * @param choice any number; it selects the next leader among the candidates
      */
     @Nullable GroupChange next(LongPredicate works, LongPredicate isCold, long choice) {
-        LongPredicate counts = id -> id == leaderId || (works.test(id) && !isReplaced(id));
+        LongPredicate isReliable = id -> id == leaderId || (works.test(id) && !isReplaced(id));
         for (GroupChange change : wanted()) {
-            if (isSafe(change, counts)) {
+            if (isSafe(change, isReliable)) {
                 return change;
             }
         }
         List<Long> staying =
-                voters().stream().filter(id -> counts.test(id) && !mustGo(id)).toList();
+                voters().stream().filter(id -> isReliable.test(id) && !mustGo(id)).toList();
         List<Long> warm = staying.stream().filter(id -> !isCold.test(id)).toList();
         List<Long> successors = warm.isEmpty() ? staying : warm;
         return mustGo(leaderId) && !successors.isEmpty()
@@ -66,7 +70,9 @@ record GroupPlanner(
         List<GroupChange> wanted = new ArrayList<>();
         for (ClusterMember member : cluster.members().values()) {
             Long assignment = assignments.get(member.id());
-            if (assignment != null && !leaving.contains(member.id()) && isNew(assignment, member)) {
+            if (assignment != null
+                    && !leaving.contains(member.id())
+                    && canBeAdded(assignment, member)) {
                 wanted.add(new GroupChange.Add(assignment, member.peerUrls()));
             }
         }
@@ -91,7 +97,7 @@ record GroupPlanner(
         return wanted;
     }
 
-    private boolean isNew(long assignment, ClusterMember member) {
+    private boolean canBeAdded(long assignment, ClusterMember member) {
         return !group.removed().contains(assignment)
                 && group.members().keySet().stream()
                         .noneMatch(id -> ReplicaIds.isOn(id, member.id()))
@@ -108,13 +114,13 @@ record GroupPlanner(
                 .allMatch(other -> Collections.disjoint(other.peerUrls(), member.peerUrls()));
     }
 
-    private boolean isSafe(GroupChange change, LongPredicate counts) {
+    private boolean isSafe(GroupChange change, LongPredicate isReliable) {
         return switch (change) {
             case GroupChange.Remove(long id) ->
-                    new ReplicaRemovalRules(voters(), counts).mayRemove(id);
+                    new ReplicaRemovalRules(voters(), isReliable).mayRemove(id);
             case GroupChange.Promote(long id) ->
-                    Quorum.isMajority(voters(), counts) && counts.test(id);
-            default -> Quorum.isMajority(voters(), counts);
+                    Quorum.isMajority(voters(), isReliable) && isReliable.test(id);
+            default -> Quorum.isMajority(voters(), isReliable);
         };
     }
 

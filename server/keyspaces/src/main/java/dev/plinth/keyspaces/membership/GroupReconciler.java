@@ -23,12 +23,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Carries out the changes that {@link GroupPlanner} chooses for the groups that this member leads,
- * one at a time in each. Only a group that is not settled has a task, and costs anything.
+ * one at a time in each. Only a group that needs a change has a task, so the others cost nothing.
  *
- * <p>What raft knows about the followers of a quiescent group may be hours old. So each change
- * needs a recent entry of this leader as a <em>proof</em>: a probe, or the previous change. The
- * change counts only on the replicas that have stored that entry. Only the agent's thread calls
- * this, except for {@link #isChanging}.
+ * <p>An idle group sends no heartbeats, so what raft knows about its followers may be hours old. So
+ * each change needs a recent entry of this leader as a <em>proof</em>: either a <em>probe</em>,
+ * which is an entry without effect, or the previous change. A change relies only on the replicas
+ * that have stored that entry.
+ *
+ * <p>Only the thread of the {@link MembershipController} calls this class, except for {@link
+ * #isChanging}.
  */
 final class GroupReconciler {
     /** How many groups are changed at a time. Each change syncs a log on every member. */
@@ -42,7 +45,10 @@ final class GroupReconciler {
     private static final long FAILURE_PAUSE_NANOS_MIN = MILLISECONDS.toNanos(10);
     private static final int FAILURE_DOUBLINGS_MAX = 10;
 
-    /** A few failures are usual when the leader changes, or a learner is a little behind. */
+    /**
+     * This many failures in a row are not logged. They are usual when the leader changes, or a
+     * learner is a little behind.
+     */
     private static final int QUIET_FAILURES = 3;
 
     /** A pause is the time that a task has waited so far, divided by this. */
@@ -52,8 +58,8 @@ final class GroupReconciler {
     private static final long HAND_OVER_NANOS = SECONDS.toNanos(2);
 
     /**
-     * The leader has applied an entry after {@code index}, in {@code term}, at the time {@code
-     * nanos}.
+     * Records that the leader has applied a new entry in {@code term}, at the time {@code nanos}.
+     * That entry comes after {@code index}, which was the end of the log before it was proposed.
      */
     private record Proof(long term, long index, long nanos) {}
 
@@ -114,16 +120,22 @@ final class GroupReconciler {
             Task task = tasks.computeIfAbsent(clusterId, Task::new);
             task.waitingSince = mailbox.now();
             if (task.pending == null) {
-                plan(task, 0);
+                schedule(task, /* delayNanos= */ 0);
             }
         }
     }
 
-    /** Whether a change is under way. A removal is only durable after that. Any thread. */
+    /**
+     * Whether a change of this group is under way. A removal may already show in the group's list
+     * of replicas, but is only durable once it has ended. Any thread may call this.
+     */
     boolean isChanging(long clusterId) {
         return changing.contains(clusterId);
     }
 
+    /**
+     * Times out overdue steps, and begins the tasks that are due. Returns how many it has begun.
+     */
     int turn() {
         long now = mailbox.now();
         for (Task task : List.copyOf(running)) {
@@ -177,26 +189,30 @@ final class GroupReconciler {
         GroupPlanner planner = planner(task.clusterId, group);
         if (group == null || planner == null) {
             tasks.remove(task.clusterId);
-        } else if (planner.next(context::reaches, _ -> false, 0) == null) {
+        } else if (planner.next(
+                        /* works= */ context::reaches, /* isCold= */ _ -> false, /* choice= */ 0)
+                == null) {
             // Even if all connected replicas worked, nothing could be done. So it is not worth
             // waking the group with a probe.
-            pause(task);
+            retryLater(task);
         } else {
             long askedAt = mailbox.now();
-            run(task, group.inspect(), TIMEOUT_NANOS, it -> decide(task, group, it, askedAt));
+            runStep(task, group.inspect(), TIMEOUT_NANOS, it -> decide(task, group, it, askedAt));
         }
     }
 
     private void decide(Task task, RaftGroup group, RaftGroup.Progress progress, long askedAt) {
         GroupPlanner planner = planner(task.clusterId, group);
         long now = mailbox.now();
+        // Try again later if this replica no longer leads, is transferring its leadership, or has
+        // reported too late for its answer to be trusted.
         if (planner == null || progress.stored().isEmpty() || now - askedAt > PROOF_NANOS) {
-            pause(task);
+            retryLater(task);
             return;
         }
         Proof proof = task.proof;
         if (proof == null || proof.term() != progress.term()) {
-            take(task, group, new GroupChange.Probe(), progress);
+            applyChange(task, group, new GroupChange.Probe(), progress);
             return;
         }
         LongPredicate hasStoredProof =
@@ -205,17 +221,19 @@ final class GroupReconciler {
                 planner.next(
                         hasStoredProof,
                         id -> context.isCold(context.memberOf(id)),
-                        task.clusterId + task.failures);
-        // Raft ignores a change until it has been told that the last one is applied.
+                        /* choice= */ task.clusterId + task.failures);
+        // Wait until the proof's entry is applied, because raft ignores a change until it has been
+        // told that the previous one is applied.
         if (change == null || progress.appliedIndex() <= proof.index()) {
-            pause(task);
+            retryLater(task);
         } else {
             boolean isRecent = now - proof.nanos() <= PROOF_NANOS;
-            take(task, group, isRecent ? change : new GroupChange.Probe(), progress);
+            applyChange(task, group, isRecent ? change : new GroupChange.Probe(), progress);
         }
     }
 
-    private void take(Task task, RaftGroup group, GroupChange change, RaftGroup.Progress before) {
+    private void applyChange(
+            Task task, RaftGroup group, GroupChange change, RaftGroup.Progress before) {
         long index = before.stored().values().stream().mapToLong(it -> it).max().orElse(0);
         boolean isHandOver = change instanceof GroupChange.HandOver;
         boolean isProbe = change instanceof GroupChange.Probe;
@@ -225,8 +243,9 @@ final class GroupReconciler {
         task.proof = null;
         CompletableFuture<?> done = group.take(change);
         CompletableFuture<Long> doneAt = done.thenApply(_ -> mailbox.now());
+        // A timeout completes doneAt, and must then cancel the change too.
         var _ = doneAt.whenComplete((_, _) -> done.cancel(false));
-        run(
+        runStep(
                 task,
                 doneAt,
                 isHandOver ? HAND_OVER_NANOS : TIMEOUT_NANOS,
@@ -234,27 +253,28 @@ final class GroupReconciler {
                     task.proof = isHandOver ? null : new Proof(before.term(), index, nanos);
                     task.failures = isProbe ? task.failures : 0;
                     task.waitingSince = nanos;
-                    plan(task, 0);
+                    schedule(task, /* delayNanos= */ 0);
                 });
     }
 
-    private <T> void run(Task task, CompletableFuture<T> step, long nanosMax, Consumer<T> next) {
+    private <T> void runStep(
+            Task task, CompletableFuture<T> step, long nanosMax, Consumer<T> next) {
         task.pending = step;
         task.dueAt = mailbox.now() + nanosMax;
         running.add(task);
         mailbox.then(
                 step,
                 result -> {
-                    ended(task);
+                    stepEnded(task);
                     next.accept(result);
                 },
                 reason -> {
-                    ended(task);
+                    stepEnded(task);
                     failed(task, String.valueOf(reason.getMessage()));
                 });
     }
 
-    private void ended(Task task) {
+    private void stepEnded(Task task) {
         task.pending = null;
         running.remove(task);
         changing.remove(task.clusterId);
@@ -270,19 +290,19 @@ final class GroupReconciler {
                     "error",
                     reason);
         }
-        plan(task, FAILURE_PAUSE_NANOS_MIN << Math.min(task.failures++, FAILURE_DOUBLINGS_MAX));
+        schedule(task, FAILURE_PAUSE_NANOS_MIN << Math.min(task.failures++, FAILURE_DOUBLINGS_MAX));
     }
 
     /**
-     * Looks at the group again later. This polls, because no event tells that a replica has caught
-     * up.
+     * Looks at the group again later. This polls, because no event reports that a replica has
+     * caught up.
      */
-    private void pause(Task task) {
+    private void retryLater(Task task) {
         long waited = mailbox.now() - task.waitingSince;
-        plan(task, Math.clamp(waited / PAUSE_DIVISOR, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX));
+        schedule(task, Math.clamp(waited / PAUSE_DIVISOR, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX));
     }
 
-    private void plan(Task task, long delayNanos) {
+    private void schedule(Task task, long delayNanos) {
         waiting.remove(task);
         creations.remove(task);
         task.dueAt = mailbox.now() + delayNanos;

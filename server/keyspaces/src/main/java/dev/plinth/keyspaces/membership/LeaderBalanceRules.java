@@ -12,11 +12,14 @@ import java.util.function.BiPredicate;
 /**
  * Decides which leaderships of keyspaces this member hands over, so that all members lead equally
  * many groups. Each group has a <em>level</em> from 0 to 2 for its rate of writes. The busiest
- * level is evened out first, and the lower levels make up for what remains uneven. All members work
- * out the same shares, so they can act at the same time, and no group moves twice.
+ * level is evened out first, and the lower levels make up for what remains uneven. A member's
+ * <em>share</em> is the number of groups that it should lead. All members work out the same shares,
+ * so they can act at the same time, and no group moves twice.
  *
- * @param sharers the members that should lead. If this one is not among them, it gives all away
- * @param mayMove whether a group, by its cluster ID, may go to a member
+ * @param sharers the members that should lead. If this member is not among them, it gives all its
+ *     leaderships away
+ * @param mayMove takes a group's cluster ID and a member's ID, and tests whether the leadership may
+ *     go to that member
  */
 record LeaderBalanceRules(
         long selfId, Set<Long> sharers, List<Load> groups, BiPredicate<Long, Long> mayMove) {
@@ -26,9 +29,9 @@ record LeaderBalanceRules(
     private static final long[] RATES = {10, 500};
 
     /**
-     * One group.
+     * The leader and the level of one group.
      *
-     * @param memberId where its leader is
+     * @param memberId the member on which its leader runs
      * @param level how busy it is
      */
     record Load(long clusterId, long memberId, int level) {}
@@ -36,8 +39,9 @@ record LeaderBalanceRules(
     record Move(long clusterId, long memberId) {}
 
     /**
-     * Returns the level for a rate of writes. So that it does not flap, a group keeps its level
-     * down to half the rate that has raised it.
+     * Returns the level for a rate of writes, for a group whose level was {@code before}. So that
+     * the level does not flap, a group keeps it until the rate falls below half of the level's
+     * threshold.
      */
     static int level(double entriesPerSecond, int before) {
         int level = 0;
@@ -53,29 +57,30 @@ record LeaderBalanceRules(
         if (sharers.isEmpty()) {
             return moves;
         }
-        Map<Long, Integer> counts = new HashMap<>();
-        sharers.forEach(id -> counts.put(id, 0));
-        counts.put(selfId, 0);
+        Map<Long, Integer> ledCounts = new HashMap<>();
+        sharers.forEach(id -> ledCounts.put(id, 0));
+        ledCounts.put(selfId, 0);
         for (int level = LEVEL_MAX; level >= 0; level--) {
             List<Long> own = new ArrayList<>();
             for (Load group : groups) {
                 if (group.level() == level) {
-                    counts.computeIfPresent(group.memberId(), (_, count) -> count + 1);
+                    ledCounts.computeIfPresent(group.memberId(), (_, count) -> count + 1);
                     if (group.memberId() == selfId) {
                         own.add(group.clusterId());
                     }
                 }
             }
-            give(own, counts, moves);
+            give(own, ledCounts, moves);
         }
         return moves;
     }
 
     /**
-     * Adds the moves for this member's groups of one level, and updates the counts of led groups.
+     * Adds to {@code moves} the hand-overs for {@code own}, this member's groups of one level.
+     * Updates {@code ledCounts}, which says how many groups each member leads.
      */
-    private void give(List<Long> own, Map<Long, Integer> counts, List<Move> moves) {
-        Map<Long, Integer> room = room(counts);
+    private void give(List<Long> own, Map<Long, Integer> ledCounts, List<Move> moves) {
+        Map<Long, Integer> room = room(ledCounts);
         boolean isSharer = sharers.contains(selfId);
         int surplus = isSharer ? -room.getOrDefault(selfId, 0) : own.size();
         for (int i = 0; i < own.size() && surplus > 0; i++) {
@@ -89,35 +94,37 @@ record LeaderBalanceRules(
             if (target.isPresent()) {
                 moves.add(new Move(clusterId, target.get()));
                 room.merge(target.get(), -1, Integer::sum);
-                counts.merge(target.get(), 1, Integer::sum);
-                counts.merge(selfId, -1, Integer::sum);
+                ledCounts.merge(target.get(), 1, Integer::sum);
+                ledCounts.merge(selfId, -1, Integer::sum);
                 surplus--;
             }
         }
     }
 
     /**
-     * Returns how far each member is below its share. It assumes that the members which come before
-     * this one in the common order have already given their surplus away.
+     * Returns how far each member is below its share; negative if it is above. All members sort the
+     * sharers in the same order, and this method assumes that those before this member have already
+     * given their surplus away.
      */
-    private Map<Long, Integer> room(Map<Long, Integer> counts) {
-        int total = counts.values().stream().mapToInt(it -> it).sum();
+    private Map<Long, Integer> room(Map<Long, Integer> ledCounts) {
+        int total = ledCounts.values().stream().mapToInt(it -> it).sum();
         // If the groups do not divide evenly, the members that lead the most keep one more.
         List<Long> order =
                 sharers.stream()
                         .sorted(
-                                Comparator.<Long>comparingInt(id -> -counts.getOrDefault(id, 0))
+                                Comparator.<Long>comparingInt(id -> -ledCounts.getOrDefault(id, 0))
                                         .thenComparingLong(id -> id))
                         .toList();
         Map<Long, Integer> room = new LinkedHashMap<>();
-        int given = 0;
+        int givenByEarlier = 0;
         for (int i = 0; i < order.size(); i++) {
             int share = total / order.size() + (i < total % order.size() ? 1 : 0);
-            int free = share - counts.getOrDefault(order.get(i), 0);
+            int free = share - ledCounts.getOrDefault(order.get(i), 0);
             room.put(order.get(i), free);
-            given += i < order.indexOf(selfId) ? Math.max(0, -free) : 0;
+            givenByEarlier += i < order.indexOf(selfId) ? Math.max(0, -free) : 0;
         }
-        for (; given > 0; given--) {
+        // Each group that an earlier member gives away goes to the member with the most room.
+        for (; givenByEarlier > 0; givenByEarlier--) {
             room.entrySet().stream()
                     .max(Map.Entry.comparingByValue())
                     .ifPresent(member -> member.setValue(member.getValue() - 1));

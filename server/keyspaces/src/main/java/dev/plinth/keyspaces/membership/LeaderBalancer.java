@@ -17,11 +17,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Spreads the leaders of keyspaces: it hands over leaderships while this member has more than its
  * share. Each member has a replica of every keyspace, so it knows all leaders and how busy they
- * are. It surveys the other members only when it wants to hand something over.
+ * are. It asks the other members for their reports only when it wants to hand something over.
  *
- * <p>If this member took over from a leader that has run ever since, then an operator or this class
- * has moved the leadership on purpose, or the network is bad. In each case the leadership stays
- * here for {@link #HOLD_NANOS}. Only the agent's thread calls this.
+ * <p>If this member took over a group from a leader whose process is still running, then an
+ * operator or this class has moved the leadership on purpose, or the network is bad. In each case
+ * the leadership stays here for {@link #HOLD_NANOS}. Only the thread of the {@link
+ * MembershipController} calls this class.
  */
 final class LeaderBalancer {
     static final long HOLD_NANOS = MINUTES.toNanos(30);
@@ -32,7 +33,10 @@ final class LeaderBalancer {
      */
     static final long SETTLING_NANOS = SECONDS.toNanos(30);
 
-    /** How long the shares wait for a voter, so that its restart moves nothing among the others. */
+    /**
+     * How long balancing waits for an absent voter, so that its restart moves no leaderships among
+     * the others.
+     */
     private static final long ABSENCE_NANOS = MINUTES.toNanos(2);
 
     private static final long ROUND_NANOS = SECONDS.toNanos(10);
@@ -43,14 +47,16 @@ final class LeaderBalancer {
     /** How long transfers may take, and the pause before the next ones. */
     private static final long TRANSFER_NANOS = SECONDS.toNanos(2);
 
+    /** How many leaderships are handed over in one round at most. */
     private static final int MOVES_MAX = 32;
 
+    /** What this class has observed of one group: its leaders, and its rate of writes. */
     private static final class Seen {
         long leaderId;
         long formerLeaderId;
         long ledSince;
         long index;
-        long sampledAt = -1;
+        long sampledAt = -1; // when index was read; -1 before the first time
         int level;
     }
 
@@ -60,9 +66,9 @@ final class LeaderBalancer {
     private final Log log;
     private final Map<Long, Seen> seen = new TreeMap<>();
     private final List<CompletableFuture<?>> transfers = new ArrayList<>();
-    private long roundAt = ROUND_NANOS;
-    private long askAt;
-    private long incompleteSince = Mailbox.NEVER;
+    private long nextRoundAt = ROUND_NANOS;
+    private long backOffUntil;
+    private long voterAbsentSince = Mailbox.NEVER;
 
     LeaderBalancer(
             MembershipContext context, MembershipSurveyor surveyor, Mailbox mailbox, Log log) {
@@ -89,7 +95,7 @@ final class LeaderBalancer {
     }
 
     long dueAt() {
-        return seen.isEmpty() ? Mailbox.NEVER : roundAt;
+        return seen.isEmpty() ? Mailbox.NEVER : nextRoundAt;
     }
 
     void turn() {
@@ -97,17 +103,18 @@ final class LeaderBalancer {
         if (now < dueAt()) {
             return;
         }
-        roundAt = now + ROUND_NANOS;
+        nextRoundAt = now + ROUND_NANOS;
         for (CompletableFuture<?> transfer : transfers) {
-            // A group takes no writes while it waits for its successor.
+            // Cancel a transfer that is still open, because a group takes no writes while it waits
+            // for its next leader. After that or after a failure, pause the balancing.
             if (transfer.cancel(false) || transfer.isCompletedExceptionally()) {
-                askAt = now + BACKOFF_NANOS;
+                backOffUntil = now + BACKOFF_NANOS;
             }
         }
         transfers.clear();
-        List<LeaderBalanceRules.Load> loads = loads();
-        boolean isChanging = !context.isDamaged() && !context.catalog().leaving().isEmpty();
-        if (now < askAt || surveyor.isStopping() || isChanging) {
+        List<LeaderBalanceRules.Load> loads = sampleLoads();
+        boolean isRemovingMember = !context.isDamaged() && !context.catalog().leaving().isEmpty();
+        if (now < backOffUntil || surveyor.isStopping() || isRemovingMember) {
             return;
         }
         Set<Long> connected =
@@ -118,17 +125,17 @@ final class LeaderBalancer {
                         .moves()
                         .isEmpty();
         if (isEven) {
-            incompleteSince = Mailbox.NEVER;
-        } else if (!isIncomplete(connected) || !waitsForVoter()) {
-            roundAt = Mailbox.NEVER;
+            voterAbsentSince = Mailbox.NEVER;
+        } else if (!lacksVoter(connected) || !beginOrContinueWaitForVoter()) {
+            nextRoundAt = Mailbox.NEVER;
             mailbox.then(
                     surveyor.survey(MembershipSurveyor.TIMEOUT_NANOS),
                     this::move,
-                    _ -> roundAt = mailbox.now() + ROUND_NANOS);
+                    _ -> nextRoundAt = mailbox.now() + ROUND_NANOS);
         }
     }
 
-    private List<LeaderBalanceRules.Load> loads() {
+    private List<LeaderBalanceRules.Load> sampleLoads() {
         long now = mailbox.now();
         List<LeaderBalanceRules.Load> loads = new ArrayList<>();
         seen.forEach((clusterId, known) -> {
@@ -158,37 +165,39 @@ final class LeaderBalancer {
         return voters;
     }
 
-    private boolean isIncomplete(Set<Long> sharers) {
+    private boolean lacksVoter(Set<Long> sharers) {
         return sharers.size() < context.members().confState().voters().size();
     }
 
     /**
-     * Whether to go on waiting for an absent voter before the others share its part. A damaged
-     * member waits for nobody, since its groups cannot follow the catalog.
+     * Notes when a voter was first found absent, and returns whether to go on waiting for it before
+     * the others share its part. A damaged member, whose main store no longer applies entries,
+     * waits for nobody, since the groups that it leads cannot follow the catalog.
      */
-    private boolean waitsForVoter() {
-        incompleteSince = Math.min(incompleteSince, mailbox.now());
-        return !context.isDamaged() && mailbox.now() - incompleteSince < ABSENCE_NANOS;
+    private boolean beginOrContinueWaitForVoter() {
+        voterAbsentSince = Math.min(voterAbsentSince, mailbox.now());
+        return !context.isDamaged() && mailbox.now() - voterAbsentSince < ABSENCE_NANOS;
     }
 
     private void move(MembershipSurvey survey) {
         long now = mailbox.now();
-        roundAt = now + ROUND_NANOS;
+        nextRoundAt = now + ROUND_NANOS;
         Set<Long> fit = voters(id -> isFit(survey.reports().get(id)));
-        // A damaged member cannot wait until the others are warm.
+        // Give nothing to members whose process is still warming up. But a damaged member cannot
+        // wait, so it does if there are no others.
         if (!context.isDamaged() || !fit.stream().allMatch(context::isCold)) {
             fit.removeIf(id -> id != context.memberId() && context.isCold(id));
         }
-        if (!isIncomplete(fit)) {
-            incompleteSince = Mailbox.NEVER;
-        } else if (waitsForVoter()) {
+        if (!lacksVoter(fit)) {
+            voterAbsentSince = Mailbox.NEVER;
+        } else if (beginOrContinueWaitForVoter()) {
             return;
         }
         List<LeaderBalanceRules.Move> moves =
                 new LeaderBalanceRules(
                                 context.memberId(),
                                 fit,
-                                loads(),
+                                sampleLoads(),
                                 (clusterId, to) -> successor(survey, clusterId, to) != 0)
                         .moves();
         for (LeaderBalanceRules.Move move : moves.subList(0, Math.min(moves.size(), MOVES_MAX))) {
@@ -199,10 +208,10 @@ final class LeaderBalancer {
             }
         }
         if (transfers.isEmpty()) {
-            askAt = now + BACKOFF_NANOS;
+            backOffUntil = now + BACKOFF_NANOS;
         } else {
             log.info("spreading the leaders of keyspaces", "transfers", transfers.size());
-            roundAt = now + TRANSFER_NANOS;
+            nextRoundAt = now + TRANSFER_NANOS;
         }
     }
 
@@ -213,7 +222,10 @@ final class LeaderBalancer {
                 && (report.upNanos() >= SETTLING_NANOS || report.memberId() == context.memberId());
     }
 
-    /** The replica on a member that may take a group over now; 0 if there is none. */
+    /**
+     * Returns the ID of a group's replica on {@code memberId} if it may take over the leadership
+     * now; otherwise 0.
+     */
     private long successor(MembershipSurvey survey, long clusterId, long memberId) {
         MembershipSurvey.Leader leader = survey.leader(clusterId);
         MembershipReport report = survey.reports().get(memberId);
@@ -223,13 +235,13 @@ final class LeaderBalancer {
                         && !leader.view().isChanging()
                         && leader.view().voters().contains(replica.id())
                         && survey.hasCaughtUp(leader, replica.id())
-                        && (context.isDamaged() || !isHeld(survey, clusterId))
+                        && (context.isDamaged() || !mustStayHere(survey, clusterId))
                 ? replica.id()
                 : 0;
     }
 
     /** Whether a leadership came here recently from a member that still runs, and so must stay. */
-    private boolean isHeld(MembershipSurvey survey, long clusterId) {
+    private boolean mustStayHere(MembershipSurvey survey, long clusterId) {
         Seen known = seen.get(clusterId);
         if (known == null || known.formerLeaderId == 0) {
             return false;

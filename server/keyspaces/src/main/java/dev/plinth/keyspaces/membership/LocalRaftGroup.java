@@ -20,7 +20,8 @@ import java.util.concurrent.CompletionStage;
 /**
  * Implements {@link RaftGroup} with the parts of a running replica.
  *
- * @param calls must not do the checks of {@code --strict-reconfig-check}, which take five seconds
+ * @param calls changes the group's replicas. It must not do the checks of {@code
+ *     --strict-reconfig-check}, which take five seconds
  */
 record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCalls calls)
         implements RaftGroup {
@@ -62,6 +63,7 @@ record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCall
         Set<Long> ids = new HashSet<>(Set.of(id()));
         if (own != null) {
             all.forEach((id, progress) -> {
+                // A replica that the leader probes, or sends a snapshot to, must lack nothing.
                 long lagMax = progress.state() == ReplicationState.REPLICATE ? LAG_MAX : 0;
                 if (progress.match() > 0 && own.match() - progress.match() <= lagMax) {
                     ids.add(id);
@@ -76,7 +78,8 @@ record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCall
         CompletableFuture<Progress> result = new CompletableFuture<>();
         member.inspect(status -> {
             Map<Long, Long> stored = new HashMap<>();
-            // A change would wait for the end of the transfer, and then go to the next leader.
+            // Report no progress during a transfer of the leadership, so that no change is made. It
+            // would wait for the end of the transfer, and then go to the next leader.
             if (status.leadTransferee() == 0) {
                 status.progress().forEach((id, progress) -> stored.put(id, progress.match()));
             }
@@ -90,7 +93,7 @@ record LocalRaftGroup(ConsensusMember member, Membership membership, ClusterCall
         CompletionStage<?> done =
                 switch (change) {
                     // The probe is an entry that lists the alarms. That needs no permission, and
-                    // works during any of them.
+                    // works even while an alarm is raised.
                     case GroupChange.Probe() ->
                             new InternalProposer(member)
                                     .executed(

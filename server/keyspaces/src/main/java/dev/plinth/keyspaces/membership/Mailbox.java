@@ -8,10 +8,11 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 
 /**
- * Passes tasks from any thread to the thread of the {@link MembershipController}, and is that
- * agent's clock. Any thread.
+ * Passes tasks from any thread to the thread of the {@link MembershipController}, and provides the
+ * clock for that controller's deadlines. Any thread may use it.
  */
 final class Mailbox {
+    /** A time on the clock of {@link #now} that is never reached. */
     static final long NEVER = Long.MAX_VALUE;
 
     private final Queue<Runnable> work = new ConcurrentLinkedQueue<>();
@@ -24,7 +25,7 @@ final class Mailbox {
         this.startNanos = clock.monotonicNanos();
     }
 
-    /** Nanoseconds since the start. */
+    /** Returns the nanoseconds since this mailbox was created. */
     long now() {
         return clock.monotonicNanos() - startNanos;
     }
@@ -42,7 +43,9 @@ final class Mailbox {
         wake();
     }
 
-    /** Runs {@code next} or {@code failed} on the agent's thread, once the stage has completed. */
+    /**
+     * Runs {@code next} or {@code failed} on the controller's thread, once the stage has completed.
+     */
     <T> void then(CompletionStage<T> stage, Consumer<T> next, Consumer<RefusedException> failed) {
         var _ =
                 stage.whenComplete((result, failure) ->
@@ -52,7 +55,7 @@ final class Mailbox {
                                         : () -> failed.accept(RefusedException.of(failure))));
     }
 
-    /** Runs the posted tasks, and returns their number. Only for the agent's thread. */
+    /** Runs the posted tasks, and returns their number. Only for the controller's thread. */
     int runAll() {
         int done = 0;
         for (Runnable task; (task = work.poll()) != null; done++) {

@@ -22,10 +22,10 @@ import java.util.function.Supplier;
  * Removes one member from a cluster with keyspaces. It checks that the keyspaces can do without the
  * member, marks it as leaving in the catalog, waits until each keyspace's leader has removed its
  * replica, and then removes it from the cluster. If that fails, it withdraws the mark, and the
- * member gets new assignments.
+ * member gets new replicas.
  *
- * <p>The mark is all that is stored, so another member may continue, even at the same time. Only
- * the agent's thread calls this.
+ * <p>The mark is all that is stored, so another member may continue the removal, even at the same
+ * time. Only the thread of the {@link MembershipController} calls this class.
  */
 final class MemberRemoval {
     /** Without progress for this long, the mark is withdrawn. */
@@ -38,8 +38,8 @@ final class MemberRemoval {
     private static final long CALLER_STALL_NANOS = SECONDS.toNanos(3);
 
     /**
-     * How long a failed precondition is checked again. It may be met in a moment, for example after
-     * a promotion.
+     * For how long a failed precondition is checked again. It may be met in a moment, for example
+     * after a promotion.
      */
     private static final long OBJECTION_NANOS = SECONDS.toNanos(2);
 
@@ -52,28 +52,33 @@ final class MemberRemoval {
 
     private final long id;
     private final String name;
-    private final Supplier<CompletionStage<List<ClusterMember>>> fromCluster;
+    private final Supplier<CompletionStage<List<ClusterMember>>> removeFromMainStore;
     private final MembershipContext context;
     private final MembershipSurveyor surveyor;
     private final Mailbox mailbox;
     private final Log log;
     private final List<Caller> callers = new ArrayList<>();
+
+    /**
+     * Whether this removal has ever set or seen the mark. It stays true if the mark is withdrawn.
+     */
     private boolean isMarked;
+
     private boolean isOver;
-    private int remainingMin = Integer.MAX_VALUE;
+    private int fewestRemaining = Integer.MAX_VALUE;
     private long progressAt;
     private long dueAt;
 
     MemberRemoval(
             long id,
-            Supplier<CompletionStage<List<ClusterMember>>> fromCluster,
+            Supplier<CompletionStage<List<ClusterMember>>> removeFromMainStore,
             MembershipContext context,
             MembershipSurveyor surveyor,
             Mailbox mailbox,
             Log log) {
         this.id = id;
         this.name = PreconditionRules.name(context.members(), id);
-        this.fromCluster = fromCluster;
+        this.removeFromMainStore = removeFromMainStore;
         this.context = context;
         this.surveyor = surveyor;
         this.mailbox = mailbox;
@@ -81,6 +86,7 @@ final class MemberRemoval {
         this.progressAt = mailbox.now();
     }
 
+    /** Adds a caller, whose future gets the remaining members or the error. */
     void join(CompletableFuture<List<ClusterMember>> result) {
         callers.add(new Caller(result, mailbox.now()));
     }
@@ -117,9 +123,9 @@ final class MemberRemoval {
                 || cluster.confState().voters().equals(List.of(id))) {
             // The member is unknown or the last voter. The main store refuses that with etcd's own
             // error.
-            finish();
+            removeFromCluster();
         } else if (hasMark) {
-            await(rules.remaining(id));
+            waitForKeyspaces(rules.remaining(id));
         } else if (isMarked) {
             refuse(RefusedException.unmapped("the removal of member " + name + " was given up"));
         } else {
@@ -136,9 +142,10 @@ final class MemberRemoval {
                                 "member "
                                         + PreconditionRules.name(rules.cluster(), it)
                                         + " is leaving")
-                        .orElse(rules.againstRemoval(id, Set.of()));
+                        .orElse(rules.againstRemoval(id, /* absent= */ Set.of()));
         if (objection == null) {
-            mailbox.then(context.setLeaving(id, true), _ -> marked(), this::refuse);
+            mailbox.then(
+                    context.setLeaving(id, /* isLeaving= */ true), _ -> marked(), this::refuse);
         } else if (mailbox.now() - progressAt < OBJECTION_NANOS) {
             pause();
         } else {
@@ -158,27 +165,27 @@ final class MemberRemoval {
         pause();
     }
 
-    private void await(List<Keyspace> remaining) {
-        if (remaining.size() < remainingMin) {
-            remainingMin = remaining.size();
+    private void waitForKeyspaces(List<Keyspace> remaining) {
+        if (remaining.size() < fewestRemaining) {
+            fewestRemaining = remaining.size();
             progressAt = mailbox.now();
         }
         if (remaining.isEmpty()) {
-            finish();
+            removeFromCluster();
         } else {
-            stalled("member " + name + " has not left " + PreconditionRules.names(remaining));
+            retryOrGiveUp("member " + name + " has not left " + PreconditionRules.names(remaining));
         }
     }
 
     /** Removes the member from the main store. */
-    private void finish() {
+    private void removeFromCluster() {
         List<Keyspace> deleted =
                 context.catalog().keyspaces().stream()
                         .filter(keyspace -> keyspace.state() == Keyspace.State.DELETED)
                         .filter(keyspace -> keyspace.assignments().containsKey(id))
                         .toList();
         mailbox.then(
-                fromCluster.get(),
+                removeFromMainStore.get(),
                 members -> {
                     if (!deleted.isEmpty()) {
                         log.warn(
@@ -202,7 +209,8 @@ final class MemberRemoval {
             withdraw(reason);
         } else {
             // After any other error, the removal may still take effect.
-            stalled("the main store has not removed member " + name + ": " + reason.getMessage());
+            retryOrGiveUp(
+                    "the main store has not removed member " + name + ": " + reason.getMessage());
         }
     }
 
@@ -210,7 +218,7 @@ final class MemberRemoval {
      * Handles a round that has not finished the removal: it tells the callers that have waited too
      * long, and withdraws the mark after {@link #STALL_NANOS} without progress.
      */
-    private void stalled(String why) {
+    private void retryOrGiveUp(String why) {
         long now = mailbox.now();
         if (now - progressAt >= STALL_NANOS) {
             withdraw(RefusedException.unmapped(why + "; the removal was given up"));
@@ -233,8 +241,12 @@ final class MemberRemoval {
 
     private void withdraw(RefusedException reason) {
         log.warn("giving up the removal of a member", "error", reason.getMessage());
-        // If the mark stays, the main store's leader takes care of it.
-        mailbox.then(context.setLeaving(id, false), _ -> refuse(reason), _ -> refuse(reason));
+        // If this fails and the mark stays, the main store's leader continues or withdraws the
+        // removal.
+        mailbox.then(
+                context.setLeaving(id, /* isLeaving= */ false),
+                _ -> refuse(reason),
+                _ -> refuse(reason));
     }
 
     private void pause() {

@@ -15,9 +15,9 @@ import java.util.function.Supplier;
 
 /**
  * Keeps track of each {@link MemberRemoval} that this member runs. The main store's leader also
- * takes over every member that stays marked as leaving, since the member that has set the mark may
- * be gone: it continues the removal, or else withdraws the mark. Only the agent's thread calls
- * this, except for {@link #ask}.
+ * takes over the removal of every member that stays marked as leaving in the catalog, since the
+ * member that has set the mark may be gone: it continues the removal, or else withdraws the mark.
+ * Only the thread of the {@link MembershipController} calls this class, except for {@link #ask}.
  */
 final class MemberRemovals {
     /**
@@ -26,16 +26,17 @@ final class MemberRemovals {
      */
     private static final long ADOPTION_NANOS = SECONDS.toNanos(5);
 
+    /** How often the leader looks for marks to take over. */
     private static final long WATCH_NANOS = SECONDS.toNanos(1);
 
     private final MembershipContext context;
     private final MembershipSurveyor surveyor;
     private final Mailbox mailbox;
     private final Log log;
-    private final Map<Long, MemberRemoval> driven = new TreeMap<>();
+    private final Map<Long, MemberRemoval> running = new TreeMap<>();
 
-    /** When each mark was first seen. */
-    private final Map<Long, Long> marks = new TreeMap<>();
+    /** For each member that is marked as leaving, when this member first saw the mark. */
+    private final Map<Long, Long> markedSince = new TreeMap<>();
 
     private long watchAt;
 
@@ -47,13 +48,16 @@ final class MemberRemovals {
         this.log = log;
     }
 
-    /** Begins a removal, or joins the one that is under way. Any thread. */
+    /**
+     * Begins a removal, or joins the one that is under way. {@code fromCluster} is its last step,
+     * which removes the member from the main store. Any thread may call this.
+     */
     CompletionStage<List<ClusterMember>> ask(
             long id, Supplier<CompletionStage<List<ClusterMember>>> fromCluster) {
         CompletableFuture<List<ClusterMember>> result = new CompletableFuture<>();
         mailbox.post(() -> {
-            driven.values().removeIf(MemberRemoval::isOver);
-            driven.computeIfAbsent(
+            running.values().removeIf(MemberRemoval::isOver);
+            running.computeIfAbsent(
                             id,
                             _ ->
                                     new MemberRemoval(
@@ -65,17 +69,17 @@ final class MemberRemovals {
 
     void turn() {
         long now = mailbox.now();
-        driven.values().removeIf(MemberRemoval::isOver);
-        driven.values().forEach(MemberRemoval::turn);
+        running.values().removeIf(MemberRemoval::isOver);
+        running.values().forEach(MemberRemoval::turn);
         Set<Long> leaving = context.catalog().leaving();
-        marks.keySet().retainAll(leaving);
-        leaving.forEach(id -> marks.putIfAbsent(id, now));
-        if (!marks.isEmpty() && now >= watchAt) {
+        markedSince.keySet().retainAll(leaving);
+        leaving.forEach(id -> markedSince.putIfAbsent(id, now));
+        if (!markedSince.isEmpty() && now >= watchAt) {
             watchAt = now + WATCH_NANOS;
             if (context.leadsMainStore()) {
-                marks.keySet().stream()
-                        .filter(id -> !driven.containsKey(id))
-                        .filter(id -> !isMember(id) || age(id) >= ADOPTION_NANOS)
+                markedSince.keySet().stream()
+                        .filter(id -> !running.containsKey(id))
+                        .filter(id -> !isMember(id) || markAgeNanos(id) >= ADOPTION_NANOS)
                         .findFirst()
                         .ifPresent(this::adopt);
             }
@@ -83,8 +87,8 @@ final class MemberRemovals {
     }
 
     long dueAt() {
-        long due = marks.isEmpty() ? Mailbox.NEVER : watchAt;
-        for (MemberRemoval removal : driven.values()) {
+        long due = markedSince.isEmpty() ? Mailbox.NEVER : watchAt;
+        for (MemberRemoval removal : running.values()) {
             due = Math.min(due, removal.dueAt());
         }
         return due;
@@ -92,7 +96,7 @@ final class MemberRemovals {
 
     private void adopt(long id) {
         if (!isMember(id)) {
-            clear(id);
+            withdrawMark(id);
             return;
         }
         watchAt = Mailbox.NEVER;
@@ -101,23 +105,24 @@ final class MemberRemovals {
                 _ -> watchSoon(),
                 reason -> {
                     watchSoon();
-                    // No removal has begun here, so the main store's own checks have refused it all
-                    // this time.
-                    if (!driven.containsKey(id) && age(id) >= MemberRemoval.STALL_NANOS) {
+                    // No MemberRemoval runs here, so the main store's own checks have refused the
+                    // call. Give up if the mark is old.
+                    if (!running.containsKey(id) && markAgeNanos(id) >= MemberRemoval.STALL_NANOS) {
                         log.warn(
                                 "giving up the removal of a member",
                                 "leaving-member-id",
                                 MemberIds.text(id),
                                 "error",
                                 reason.getMessage());
-                        clear(id);
+                        withdrawMark(id);
                     }
                 });
     }
 
-    private void clear(long id) {
+    private void withdrawMark(long id) {
         watchAt = Mailbox.NEVER;
-        mailbox.then(context.setLeaving(id, false), _ -> watchSoon(), _ -> watchSoon());
+        mailbox.then(
+                context.setLeaving(id, /* isLeaving= */ false), _ -> watchSoon(), _ -> watchSoon());
     }
 
     private void watchSoon() {
@@ -128,8 +133,8 @@ final class MemberRemovals {
         return context.members().members().containsKey(id);
     }
 
-    private long age(long id) {
+    private long markAgeNanos(long id) {
         long now = mailbox.now();
-        return now - marks.getOrDefault(id, now);
+        return now - markedSince.getOrDefault(id, now);
     }
 }

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The interface through which this package reads and changes the state of its member. Tests replace
- * it. Any thread; nothing blocks.
+ * it. Any thread may call these methods, and none of them blocks.
  */
 interface MembershipContext {
     long memberId();
@@ -31,7 +31,10 @@ interface MembershipContext {
     /** Whether a member's process is still warming up. */
     boolean isCold(long memberId);
 
-    /** Completes with another member's {@link MembershipController#report}, or fails in time. */
+    /**
+     * Completes with another member's {@link MembershipController#report}, or fails after the
+     * timeout.
+     */
     CompletionStage<String> ask(ClusterMember member, long timeoutNanos);
 
     boolean leadsMainStore();
@@ -44,10 +47,12 @@ interface MembershipContext {
 
     CompletionStage<Void> setLeaving(long memberId, boolean isLeaving);
 
-    /** Removes a member as an operator does. */
+    /** Removes a member from the cluster, with the same checks as an operator's call. */
     CompletionStage<?> remove(long memberId);
 
-    /** The member that a replica is on; 0 if it is none of those known here. */
+    /**
+     * Returns the ID of the member that a replica is on; 0 if this member does not know that one.
+     */
     default long memberOf(long replicaId) {
         for (long id : members().members().keySet()) {
             if (ReplicaIds.isOn(replicaId, id)) {

@@ -22,18 +22,22 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The agent that makes the raft groups of all keyspaces follow the cluster's members. Each member
- * runs one. It has neither sockets nor threads, and never blocks.
+ * The agent (a loop that is run by {@link #doWork}) that makes the raft groups of all keyspaces
+ * follow the cluster's members. Each member runs one. It has neither sockets nor threads, and never
+ * blocks.
  *
  * <p>No member commands another. The catalog and the main store's members say what should be, and
- * each group's leader moves toward that ({@link GroupReconciler}). Changes of the cluster wait for
- * the groups ({@link MembershipPreconditions}), which they learn about from the members' reports.
- * {@link LeaderBalancer} evens out the leaders.
+ * each group's leader moves toward that ({@link GroupReconciler}). A change of the cluster's
+ * members waits until the members' reports show that all groups allow it ({@link
+ * MembershipPreconditions}). {@link LeaderBalancer} evens out the leaders.
  */
 public final class MembershipController implements Agent {
     private static final long IDLE_NANOS_MAX = TimeUnit.HOURS.toNanos(1);
 
-    /** The other members. Any thread; nothing blocks. */
+    /**
+     * Gives access to the other members. Any thread may call these methods, and none of them
+     * blocks.
+     */
     public interface Peers {
         boolean isConnected(long memberId);
 
@@ -70,23 +74,23 @@ public final class MembershipController implements Agent {
     }
 
     /**
-     * Creates the agent, which listens to the keyspaces and guards the cluster's changes from now
-     * on.
+     * Creates the agent, which listens to the keyspaces and checks each change of the cluster's
+     * members from now on.
      *
      * @param cluster changes the members of the main store
      */
     public static MembershipController attach(
             LocalKeyspaces keyspaces, OpenedMember main, ClusterCalls cluster, Peers peers) {
-        MembershipController members =
+        MembershipController controller =
                 new MembershipController(
                         new LocalMembershipContext(
                                 keyspaces, main.consensus().member(), cluster, peers),
                         main.around().clock(),
                         main.around().log());
-        keyspaces.onChange(members.mailbox::wake);
-        keyspaces.onReplicaChange(members::replicaChanged);
-        cluster.guardWith(members.preconditions());
-        return members;
+        keyspaces.onChange(controller.mailbox::wake);
+        keyspaces.onReplicaChange(controller::replicaChanged);
+        cluster.guardWith(controller.preconditions());
+        return controller;
     }
 
     /** Sets the action that asks for the agent's next turn, and runs it once. */
@@ -95,7 +99,7 @@ public final class MembershipController implements Agent {
         waker.run();
     }
 
-    /** Returns this member's {@link MembershipReport} as JSON. Any thread. */
+    /** Returns this member's {@link MembershipReport} as JSON. Any thread may call this. */
     public String report() {
         return surveyor.json();
     }
@@ -104,7 +108,7 @@ public final class MembershipController implements Agent {
      * Gives up all leaderships, and takes no more. Call this when the member stops, while its
      * replicas still run. Any thread.
      *
-     * @return may never complete, if a successor fails
+     * @return completes when the transfers have ended, which may be never if a new leader fails
      */
     public CompletableFuture<?> handOverAll() {
         return new StopHandover(context, surveyor).run();
@@ -147,7 +151,7 @@ public final class MembershipController implements Agent {
 
     /**
      * Looks at the groups that a change of the catalog or of the members affects. Only a change of
-     * the members affects all groups.
+     * the members, or of those marked as leaving, affects all groups.
      */
     private void noticeMainStore() {
         Catalog newCatalog = context.catalog();

@@ -33,7 +33,7 @@ public final class MembershipEndpoint {
     private static final int ELECTION_TIMEOUTS = 2;
 
     private final RunningMember member;
-    private volatile @Nullable MembershipController members;
+    private volatile @Nullable MembershipController controller;
 
     private MembershipEndpoint(RunningMember member) {
         this.member = member;
@@ -44,17 +44,19 @@ public final class MembershipEndpoint {
      * MemberExtension.attach}.
      */
     public static MembershipEndpoint attach(RunningMember member) {
-        MembershipEndpoint port = new MembershipEndpoint(member);
+        MembershipEndpoint endpoint = new MembershipEndpoint(member);
         member.serve(
-                PeerRoute.REPLICAS, exchange -> RequestBody.ignored(() -> port.respond(exchange)));
-        return port;
+                PeerRoute.REPLICAS,
+                exchange -> RequestBody.ignored(() -> endpoint.respond(exchange)));
+        return endpoint;
     }
 
     /**
      * Starts the controller. Call this once, as soon as the catalog is not empty. At a member's
      * start, that is in {@code MemberExtension.attach}.
      *
-     * @param runner runs an agent until after {@link #handOver}, and returns its waker
+     * @param runner runs the controller on a thread until after {@link #handOver}, and returns the
+     *     action that wakes it
      */
     public void start(LocalKeyspaces keyspaces, Function<Agent, Runnable> runner) {
         MembershipController started =
@@ -63,16 +65,17 @@ public final class MembershipEndpoint {
                         member.opened(),
                         member.services().cluster().members(),
                         new HttpPeers(member));
-        members = started;
+        controller = started;
         started.wakeWith(runner.apply(started));
     }
 
     /**
-     * Hands over all groups, and waits for that. Call this after the steward has let the member
-     * stop, and before the replicas and their links close.
+     * Hands over all leaderships of keyspaces, and waits for that. Call this after the steward,
+     * which may delay a stop, has let the member stop, and before the replicas and their links
+     * close.
      */
     public void handOver() throws InterruptedException {
-        MembershipController started = members;
+        MembershipController started = controller;
         if (started == null) {
             return;
         }
@@ -91,7 +94,7 @@ public final class MembershipEndpoint {
     }
 
     private void respond(PeerExchange exchange) {
-        MembershipController started = members;
+        MembershipController started = controller;
         if (started == null) {
             exchange.refuse(404, "404 page not found");
         } else if (!exchange.method().equals("GET")) {

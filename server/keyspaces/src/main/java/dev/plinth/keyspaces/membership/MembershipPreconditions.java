@@ -14,11 +14,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lets the keyspaces refuse or delay a change of the cluster's members, by the {@link
- * PreconditionRules}. The checks need neither a quorum of the main store nor a turn of the agent,
- * since a member that stops or is damaged may have neither.
+ * PreconditionRules}. The checks need neither a quorum of the main store nor the thread of the
+ * {@link MembershipController}, since a member that stops or is damaged may have neither.
  *
- * <p>The steward asks {@link #checkRemoval} before it takes a step. Every removal, also an
- * operator's, then goes through {@link #remove}, where {@link MemberRemoval} makes the same check.
+ * <p>The steward, which repairs members automatically, asks {@link #checkRemoval} before it takes a
+ * step. Every removal, also an operator's, then goes through {@link #remove}, where {@link
+ * MemberRemoval} makes the same check.
  */
 record MembershipPreconditions(
         MembershipContext context, MembershipSurveyor surveyor, MemberRemovals removals)

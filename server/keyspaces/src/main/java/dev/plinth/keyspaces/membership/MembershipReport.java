@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
  * @param isDamaged whether its main store no longer applies entries, so that its catalog falls
  *     behind
  * @param leaving the members that its catalog marked for removal before it looked at its replicas
- * @param replicas those that run, by cluster ID
+ * @param replicas its replicas that run, by cluster ID
  * @param troubled the keyspaces whose replicas do not run, and are not just starting
- * @param peerUrls those of the cluster's members, by member ID. Release 0.4.0 sends none
+ * @param peerUrls the peer URLs of the cluster's members, by member ID. Release 0.4.0 sends none
  */
 record MembershipReport(
         long memberId,
@@ -31,7 +31,7 @@ record MembershipReport(
     /**
      * One replica.
      *
-     * @param led null unless it leads
+     * @param led its view of the group if it is the leader; otherwise null
      */
     record Running(long id, long term, long leaderId, @Nullable Led led) {}
 
@@ -52,6 +52,7 @@ record MembershipReport(
         leaving = Set.copyOf(leaving);
         replicas = Map.copyOf(replicas);
         troubled = Set.copyOf(troubled);
+        // Gson passes null if the JSON lacks the field.
         peerUrls = Map.copyOf(Objects.requireNonNullElse(peerUrls, Map.of()));
     }
 }

@@ -5,11 +5,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the connected members say about all their replicas, at about one time. A change of the
- * cluster concerns every group, so one report has them all. It wakes none of them, and therefore
- * cannot show that a quiescent replica hangs.
+ * The reports of the connected members about all their replicas, from about the same time. A change
+ * of the cluster concerns every keyspace's group, so one report covers all groups. A survey wakes
+ * no idle group, and therefore cannot show that an idle replica hangs.
  *
- * @param reports by member ID, with this member's own; lacks those that are silent
+ * @param reports the reports by member ID, including this member's own. A member that has not
+ *     answered is missing
  */
 record MembershipSurvey(Map<Long, MembershipReport> reports) {
     /** A group's leader, and the member that it is on. */
@@ -20,7 +21,10 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
             MembershipReport.Led view,
             MembershipReport member) {}
 
-    /** Null if no member leads the group in the latest term that any of them knows. */
+    /**
+     * Returns a group's leader; null if no member leads it in the latest term that any of them
+     * knows.
+     */
     @Nullable Leader leader(long clusterId) {
         Leader leader = null;
         long latest = 0;
@@ -36,7 +40,10 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
         return leader != null && leader.term() == latest ? leader : null;
     }
 
-    /** Whether a replica runs on a member that stays, follows this leader, and has caught up. */
+    /**
+     * Whether a replica runs on a member that is not stopping, follows this leader, and has caught
+     * up.
+     */
     boolean hasCaughtUp(Leader leader, long replicaId) {
         MembershipReport.Running replica = staying(leader.clusterId(), replicaId);
         return replica != null
@@ -53,7 +60,7 @@ record MembershipSurvey(Map<Long, MembershipReport> reports) {
         return replica != null && replica.id() == replicaId ? replica : null;
     }
 
-    /** The report of the member that a replica is on; null if that is silent. */
+    /** The report of the member that a replica is on; null if that member has not answered. */
     @Nullable MembershipReport reportOf(long replicaId) {
         for (MembershipReport report : reports.values()) {
             if (ReplicaIds.isOn(replicaId, report.memberId())) {

@@ -17,7 +17,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.LongPredicate;
 
-/** Makes this member's report, and asks the others for theirs. It wakes no group. Any thread. */
+/**
+ * Makes this member's report on its replicas, and asks the other members for theirs. It wakes no
+ * idle group. Any thread may use it.
+ */
 final class MembershipSurveyor {
     static final long TIMEOUT_NANOS = 2_000_000_000L;
 
@@ -49,7 +52,7 @@ final class MembershipSurveyor {
     }
 
     String json() {
-        return Json.GSON.toJson(own());
+        return Json.GSON.toJson(ownReport());
     }
 
     /** Sends one request to each connected member. Never fails. */
@@ -64,9 +67,10 @@ final class MembershipSurveyor {
 
     /**
      * Like {@link #survey}, but a damaged member then also asks the members that only the others
-     * list. It has stopped applying entries, so it neither knows nor is connected to those that
-     * were added since. They get half the time, because the steward's own survey may have waited
-     * for a dead one too, and must still be recent when this one ends.
+     * list. A damaged member has stopped applying entries, so it neither knows nor is connected to
+     * those that were added since. These get half the timeout. The steward calls this before a
+     * repair, and its own survey may have waited for a dead member too, and must still be recent
+     * when this one ends.
      */
     CompletableFuture<MembershipSurvey> surveyWithLaterMembers(long timeoutNanos) {
         CompletableFuture<MembershipSurvey> known = survey(timeoutNanos);
@@ -83,7 +87,13 @@ final class MembershipSurveyor {
         later.keySet().removeAll(known.members().keySet());
         later.keySet().removeAll(known.removed());
         return later.entrySet().stream()
-                .map(it -> new ClusterMember(it.getKey(), "", it.getValue(), List.of(), false))
+                .map(it ->
+                        new ClusterMember(
+                                it.getKey(),
+                                /* name= */ "",
+                                it.getValue(),
+                                /* clientUrls= */ List.of(),
+                                /* isLearner= */ false))
                 .toList();
     }
 
@@ -97,7 +107,8 @@ final class MembershipSurveyor {
                     context.ask(member, timeoutNanos)
                             .thenApply(text -> Json.GSON.fromJson(text, MembershipReport.class))
                             .thenAccept(report -> {
-                                // After a repair, another member runs at the same URLs.
+                                // Check the ID, because after a repair, another member runs at the
+                                // same URLs.
                                 if (report.memberId() == member.id()) {
                                     reports.put(member.id(), report);
                                 }
@@ -108,12 +119,12 @@ final class MembershipSurveyor {
                 // A failed request only leaves that member without a report, and the rules count on
                 // no such member.
                 .handle((_, _) -> {
-                    reports.put(context.memberId(), own());
+                    reports.put(context.memberId(), ownReport());
                     return new MembershipSurvey(reports);
                 });
     }
 
-    private MembershipReport own() {
+    private MembershipReport ownReport() {
         Catalog catalog = context.catalog();
         Map<Long, MembershipReport.Running> replicas = new HashMap<>();
         Set<Long> troubled = new HashSet<>();
@@ -143,7 +154,7 @@ final class MembershipSurveyor {
         long term = group.term();
         long leaderId = group.leaderId();
         if (leaderId != group.id()) {
-            return new MembershipReport.Running(group.id(), term, leaderId, null);
+            return new MembershipReport.Running(group.id(), term, leaderId, /* led= */ null);
         }
         // The view is read before isChanging. So a removal that shows in the view has either ended,
         // or is reported as under way.

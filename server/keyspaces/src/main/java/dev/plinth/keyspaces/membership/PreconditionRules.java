@@ -15,12 +15,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides from a survey whether the keyspaces allow a change of the cluster's members. Each method
- * named {@code against...} returns an objection, which is a text that names the keyspaces in the
- * way, or null if the change may go ahead.
+ * Decides from a survey, the members' reports on their replicas, whether the keyspaces allow a
+ * change of the cluster's members. Each method named {@code against...} returns an objection, which
+ * is a text that names the keyspaces in the way, or null if the change may go ahead.
  *
- * <p>Only active keyspaces object. One that is being created has nothing to lose. A deleted one
- * follows the members if it comes back, and deleting is the way out if one is broken for good.
+ * <p>Only active keyspaces object, and not orphans, which have no replicas since a restore of the
+ * main store. One that is being created has nothing to lose. A deleted one follows the members if
+ * it comes back, and deleting is the way out if one is broken for good. A keyspace is
+ * <em>broken</em> if so many voters cannot run it that the rest are no majority.
  */
 record PreconditionRules(
         long selfId, Catalog catalog, ClusterView cluster, MembershipSurvey survey) {
@@ -47,8 +49,9 @@ record PreconditionRules(
     }
 
     /**
-     * Objects unless all keyspaces can remove a member, and work without it. Even a broken keyspace
-     * objects, since the member may have its last good copy.
+     * Objects unless all keyspaces can remove a member, and work without it, while the members in
+     * {@code absent} are down. Even a broken keyspace objects, since the member may have its last
+     * good copy.
      */
     @Nullable String againstRemoval(long memberId, Set<Long> absent) {
         List<Keyspace> weak = new ArrayList<>();
@@ -98,7 +101,7 @@ record PreconditionRules(
                 behind, "member " + name(cluster, memberId) + " has not caught up in ", leaderless);
     }
 
-    /** The keyspaces that have not proved that they have removed a leaving member's replica. */
+    /** Returns the keyspaces that may still have a leaving member's replica in their groups. */
     List<Keyspace> remaining(long memberId) {
         return catalog.keyspaces().stream()
                 .filter(keyspace -> keyspace.state() != Keyspace.State.DELETED)
@@ -127,8 +130,9 @@ record PreconditionRules(
 
     /**
      * Whether the keyspace may have been deleted without this member's knowledge. A damaged member
-     * that asks about itself may have missed a deletion, and would never get its repair. The member
-     * that removes it checks again, with a current catalog.
+     * applies no entries, so it may have missed a deletion. When it checks its own removal for a
+     * repair, that keyspace would otherwise object for ever. The member that removes it checks
+     * again, with a current catalog.
      */
     private boolean mayBeDeleted(long memberId, Keyspace keyspace) {
         MembershipReport report = survey.reports().get(memberId);
@@ -142,7 +146,7 @@ record PreconditionRules(
 
     /**
      * Whether so many voters report that they cannot run a keyspace that waiting does not help. A
-     * silent voter does not count as such.
+     * voter without a report is assumed to be able to run it.
      */
     private boolean isBroken(Keyspace keyspace) {
         return !Quorum.isMajority(

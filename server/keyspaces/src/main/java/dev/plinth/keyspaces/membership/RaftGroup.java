@@ -6,8 +6,9 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A keyspace's raft group, as its replica here sees it. Any thread. Only the methods that return a
- * future disturb a quiescent group, and those futures may never complete.
+ * A keyspace's raft group, as this member's replica sees it. Any thread. Only the methods that
+ * return a future can wake an idle group that has stopped its heartbeats, and those futures may
+ * never complete.
  */
 interface RaftGroup {
     /**
@@ -18,7 +19,7 @@ interface RaftGroup {
      */
     record Progress(long term, long appliedIndex, Map<Long, Long> stored) {}
 
-    /** The ID of the replica here. */
+    /** The ID of this member's replica. */
     long id();
 
     /** The ID of the leading replica; 0 if there is none. */
@@ -31,7 +32,10 @@ interface RaftGroup {
     /** The group's replicas. */
     ClusterView view();
 
-    /** On the leader, the replicas that had about all of the log when they were last heard. */
+    /**
+     * On the leader, returns the IDs of the replicas that had all or nearly all of the log when
+     * they last responded.
+     */
     Set<Long> caughtUp();
 
     CompletableFuture<Progress> inspect();

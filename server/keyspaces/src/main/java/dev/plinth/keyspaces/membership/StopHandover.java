@@ -10,19 +10,19 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Hands over all leaderships of keyspaces when a member stops. The transfers run at the same time,
- * and are spread evenly over the voters whose processes are warm. If there is no such voter, any
- * voter that keeps running is better than an election. This needs no turn of the agent, which may
- * have stopped.
+ * and are spread evenly over the voters whose processes have finished their warm-up. If there is no
+ * such voter, any voter that keeps running is better than an election. This does not need the
+ * thread of the {@link MembershipController}, which may have stopped.
  */
 record StopHandover(MembershipContext context, MembershipSurveyor surveyor) {
-    private static final long HASTE_NANOS = 250_000_000L;
+    private static final long SURVEY_TIMEOUT_NANOS = 250_000_000L;
 
     /**
      * Completes when all transfers have ended. A transfer to a replica that does not take over
      * never ends.
      */
     CompletableFuture<?> run() {
-        surveyor.stop();
+        surveyor.stop(); // this member's reports now say that it is stopping
         // The second round is for the leaderships that other members have given this one meanwhile.
         return round().thenCompose(_ -> round());
     }
@@ -33,15 +33,15 @@ record StopHandover(MembershipContext context, MembershipSurveyor surveyor) {
                         .map(keyspace -> context.group(keyspace.clusterId()))
                         .anyMatch(group -> group != null && group.isLeader());
         return leadsAny
-                ? surveyor.survey(HASTE_NANOS).thenCompose(this::transfer)
+                ? surveyor.survey(SURVEY_TIMEOUT_NANOS).thenCompose(this::transfer)
                 : CompletableFuture.completedFuture(null);
     }
 
     private CompletableFuture<Void> transfer(MembershipSurvey survey) {
-        Map<Long, Long> counts = new HashMap<>();
+        Map<Long, Long> ledCounts = new HashMap<>();
         survey.reports()
                 .forEach((id, report) ->
-                        counts.put(
+                        ledCounts.put(
                                 id,
                                 report.replicas().values().stream()
                                         .filter(replica -> replica.led() != null)
@@ -53,6 +53,8 @@ record StopHandover(MembershipContext context, MembershipSurveyor surveyor) {
             if (group == null || leader == null || leader.id() != group.id()) {
                 continue;
             }
+            // Prefer a voter that has caught up, then one that is neither damaged nor leaving, then
+            // a warm one, and then the one that leads the fewest groups.
             leader.view().voters().stream()
                     .filter(id -> id != group.id() && mayRun(survey, leader, id))
                     .min(
@@ -61,9 +63,9 @@ record StopHandover(MembershipContext context, MembershipSurveyor surveyor) {
                                     .thenComparing(id -> !isFit(survey, id))
                                     .thenComparing(id -> context.isCold(context.memberOf(id)))
                                     .thenComparing(
-                                            id -> counts.getOrDefault(context.memberOf(id), 0L)))
+                                            id -> ledCounts.getOrDefault(context.memberOf(id), 0L)))
                     .ifPresent(id -> {
-                        counts.merge(context.memberOf(id), 1L, Long::sum);
+                        ledCounts.merge(context.memberOf(id), 1L, Long::sum);
                         transfers.add(
                                 group.take(new GroupChange.HandOver(id)).handle((_, _) -> true));
                     });
@@ -72,8 +74,8 @@ record StopHandover(MembershipContext context, MembershipSurveyor surveyor) {
     }
 
     /**
-     * Whether a replica may be running and staying. A connected member without a report counts,
-     * because it may just have been too slow for the survey.
+     * Whether a replica may be running on a member that is not stopping. A connected member without
+     * a report counts, because it may just have been too slow for the survey.
      */
     private boolean mayRun(
             MembershipSurvey survey, MembershipSurvey.Leader leader, long replicaId) {

@@ -21,12 +21,15 @@ import java.util.function.LongSupplier;
  * may. Deletes, compactions and defragmentations go on, and the refusals end when there is room
  * again.
  *
- * <p>Any thread. It looks at the disk when it is asked, at most ten times a second.
+ * <p>Any thread may use it. It reads the disk's free space when it is asked, at most ten times a
+ * second.
  */
 public final class DiskReserve {
     static final long LOOK_NANOS = 100_000_000;
 
+    /** The reserve is the disk's size divided by this. */
     private static final int RESERVE_PARTS = 10;
+
     private static final long RESERVE_BYTES_MAX = 2L << 30;
     private static final long ANY_SIZE = Long.MAX_VALUE;
 
@@ -38,7 +41,7 @@ public final class DiskReserve {
     private final ReentrantLock looking = new ReentrantLock();
     private volatile long dueNanos;
 
-    /** The free space beyond the reserve; negative once that is touched. */
+    /** The free space beyond the reserve; negative if part of the reserve is used. */
     private volatile long spareBytes = Long.MAX_VALUE;
 
     private volatile boolean isExhausted;
@@ -54,7 +57,7 @@ public final class DiskReserve {
         this.dueNanos = clock.monotonicNanos();
     }
 
-    /** Adds a keyspace, by the size of its files on this disk. */
+    /** Adds a keyspace, given as a function that returns the size of its files on this disk. */
     void add(LongSupplier sizeBytes) {
         sizes.add(sizeBytes);
     }
@@ -74,13 +77,16 @@ public final class DiskReserve {
         return limit == ANY_SIZE || sizeBytes.getAsLong() < limit;
     }
 
-    /** The free space beyond the reserve; negative once that is touched. */
+    /** The free space beyond the reserve; negative if part of the reserve is used. */
     long spareBytes() {
         lookIfDue();
         return spareBytes;
     }
 
-    /** Whether three quarters of the reserve are gone. */
+    /**
+     * Whether three quarters of the reserve are gone. A replica that keeps growing may then be
+     * stopped.
+     */
     boolean isExhausted() {
         lookIfDue();
         return isExhausted;
@@ -103,7 +109,7 @@ public final class DiskReserve {
         try {
             status = disk.fileSystem(directory);
         } catch (IOException _) {
-            return; // The writes report a disk that has failed.
+            return; // If the disk has failed, the writes to it will report that.
         }
         long reserve = bytesOf(status);
         long free = status.availableBytes();

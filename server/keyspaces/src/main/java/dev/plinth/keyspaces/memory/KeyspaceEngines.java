@@ -27,54 +27,69 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the storage engines (log and database) of all replicas on a member have in common: settings
- * that keep them small, and the memory and the disk that they share with the main store. Any
- * thread.
+ * Holds what the storage engines (log and database) of all replicas on a member have in common:
+ * settings that keep them small, and the memory and the disk that they share with the main store.
+ * Any thread may use it.
  */
 public final class KeyspaceEngines implements ReplicaEngines {
+    /** The size of the log segments of a keyspace that writes little. */
     private static final long QUIET_SEGMENT_BYTES = 256 << 10;
 
-    /** Half of the main log's, because many logs may have a large batch at the same time. */
+    /**
+     * The buffer of a replica's log. It is half as large as the main store's, because many logs may
+     * have a large batch at the same time.
+     */
     private static final int LOG_BUFFER_BYTES = 1 << 20;
 
-    /** Most databases need one mapping, and a thousand of them fit any address space. */
+    /**
+     * How much of a database is mapped at first. That is enough for most databases, and a thousand
+     * such mappings fit any address space.
+     */
     private static final long MAP_BYTES = 128 << 20;
 
     private static final long GROWTH_BYTES = 1 << 20;
 
     /**
-     * The write buffer holds up to 32 times this. A larger one would overflow the collector's
-     * survivor space, and the long pauses that follow stop all keyspaces.
+     * The write buffer is flushed at this size, and holds up to 32 times as much. A larger buffer
+     * would overflow the collector's survivor space, and the long pauses that follow stop all
+     * keyspaces.
      */
     private static final long FLUSH_BYTES = 128 << 10;
 
     /**
-     * More than the usual largest request, so that only an entry that writes more than its own size
-     * needs a scratch file.
+     * The changes of one entry go to a scratch file beyond this size. It is more than the usual
+     * largest request, so that only an entry that writes more than its own size needs such a file.
      */
     private static final int SPILL_BYTES = 2 << 20;
 
     /**
-     * One keyspace at a time may read history for its watchers per this much heap. Such a read
-     * holds up to 5 MiB, which no budget is charged for.
+     * The heap divided by this is how many keyspaces may read history for their watchers at once.
+     * Such a read holds up to 5 MiB, which no budget is charged for.
      */
     private static final long HEAP_BYTES_PER_HISTORY_READ = 64 << 20;
 
     /** Watch messages may exceed the budgets of all keyspaces by their total divided by this. */
     private static final int OVERCOMMIT_PARTS = 4;
 
-    /** The least that is worth guaranteeing: two calls at once, and about 2,000 keys. */
+    /**
+     * The smallest guarantee of memory that makes a keyspace usable: enough for two calls at once,
+     * and about 2,000 keys.
+     */
     private static final Map<Kind, Long> LEAST_BYTES =
             Map.of(Kind.CALLS, 14L << 10, Kind.INDEX, 128L << 10);
 
     /** Takes memory from a keyspace that holds more than its share, while another one lacks it. */
     public interface Reclaimer {
-        /** Runs a short task. */
+        /** Runs a short task after one second. */
         void inASecond(Runnable task);
 
-        /** Closes its connections to this member, which ends their calls and watchers. */
+        /**
+         * Closes a keyspace's client connections at this member, which ends their calls and
+         * watchers. {@code lacking} is the kind of memory that is short.
+         */
         void disconnect(long clusterId, Kind lacking);
 
+        /** Invalidates a keyspace's auth tokens at this member. */
         void forgetTokens(long clusterId);
     }
 
@@ -87,7 +102,8 @@ public final class KeyspaceEngines implements ReplicaEngines {
     private volatile @Nullable Reclaimer reclaimer;
 
     /**
-     * @param memory the main store's quotas; its services must exist
+     * @param memory the main store's quotas. The main store's services must have been created
+     *     already
      */
     public KeyspaceEngines(OpenedMember main, StoreQuotas memory) {
         this(main.around(), writePathOf(main), memory);
@@ -103,7 +119,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
 
     /**
      * @param logBytesMin the size that each log may reach in any case. A simulation passes less,
-     *     because it would never reach a server's value
+     *     because its logs would never reach a server's value
      */
     public KeyspaceEngines(
             MemberContext main, WritePath writePath, StoreQuotas memory, long logBytesMin) {
@@ -121,7 +137,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
                                 withSmallBuffer(EngineOptions.SERVER.backend()))
                         .forSharedHeap(
                                 SPILL_BYTES,
-                                buildTurn(),
+                                historyReadLimit(),
                                 new Semaphore(MemoryPlan.ofProcess().restoreBytes()))
                         .forMemory(MemoryPlan.ofProcess(), MemberCore::memoryBytes);
         mainMemory = memory;
@@ -131,12 +147,12 @@ public final class KeyspaceEngines implements ReplicaEngines {
                     new QuotaAllocator(
                             memory.of(kind),
                             totalBytes(kind),
-                            task -> reclaim(by -> by.inASecond(task))));
+                            task -> withReclaimer(it -> it.inASecond(task))));
         }
         overcommit =
                 new OvercommitPool(
                         totalBytes(Kind.REQUESTS) / OVERCOMMIT_PARTS,
-                        task -> reclaim(by -> by.inASecond(task)));
+                        task -> withReclaimer(it -> it.inASecond(task)));
         disk =
                 new SharedDisk(
                         main.disk(),
@@ -161,7 +177,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
         return wal == null ? WritePath.DIRECT_DSYNC : wal.writePath().path();
     }
 
-    private static BuildTurn buildTurn() {
+    private static BuildTurn historyReadLimit() {
         long reads = MemoryPlan.ofProcess().heapBytes() / HEAP_BYTES_PER_HISTORY_READ;
         return new BuildTurn(new Semaphore(Math.clamp(reads, 1, Integer.MAX_VALUE), true));
     }
@@ -178,13 +194,14 @@ public final class KeyspaceEngines implements ReplicaEngines {
     @Override
     public long totalBytes(Kind kind) {
         long shared = mainMemory.of(Kind.SHARED).totalBytes();
-        for (Kind own : List.of(Kind.SETTINGS, Kind.TOKENS, Kind.CALLS)) {
-            shared -= mainMemory.of(own).totalBytes();
+        for (Kind keyspacesOnly : List.of(Kind.SETTINGS, Kind.TOKENS, Kind.CALLS)) {
+            shared -= mainMemory.of(keyspacesOnly).totalBytes();
         }
         long most =
                 switch (kind) {
                     case SHARED, REQUESTS -> shared;
-                    // Nobody can take leases back, so they must leave room for the rest.
+                    // The memory of leases cannot be taken back, so leases must leave room for the
+                    // rest.
                     case LEASES -> Math.min(shared / 2, shared - MemoryPlan.REQUEST_BYTES_MIN);
                     default -> Long.MAX_VALUE;
                 };
@@ -199,7 +216,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
         allocators.forEach((kind, allocator) ->
                 allocator.add(quotas.of(kind), reclaimable(kind, quotas, clusterId)));
         OvercommitPool.Account account =
-                overcommit.open(() -> reclaim(by -> by.disconnect(clusterId, Kind.SHARED)));
+                overcommit.open(() -> withReclaimer(it -> it.disconnect(clusterId, Kind.SHARED)));
         SharedDisk.Quota files = disk.join(clusterId, dir, () -> backend.get().sizeBytes());
         quotas.limitDisk(files);
         parts.onClose(
@@ -225,7 +242,7 @@ public final class KeyspaceEngines implements ReplicaEngines {
         reclaimer = newReclaimer;
     }
 
-    private void reclaim(Consumer<Reclaimer> step) {
+    private void withReclaimer(Consumer<Reclaimer> step) {
         Reclaimer present = reclaimer;
         if (present != null) {
             step.accept(present);
@@ -234,14 +251,15 @@ public final class KeyspaceEngines implements ReplicaEngines {
 
     private Reclaimable reclaimable(Kind kind, StoreQuotas quotas, long clusterId) {
         LongSupplier used = quotas.of(kind)::usedBytes;
-        Runnable disconnect = () -> reclaim(by -> by.disconnect(clusterId, kind));
+        Runnable disconnect = () -> withReclaimer(it -> it.disconnect(clusterId, kind));
         return switch (kind) {
             case CALLS, REQUESTS, UNRESERVED -> new Reclaimable(used, disconnect);
             case SHARED ->
                     new Reclaimable(
                             () -> used.getAsLong() - quotas.of(Kind.LEASES).usedBytes(),
                             disconnect);
-            case TOKENS -> new Reclaimable(used, () -> reclaim(by -> by.forgetTokens(clusterId)));
+            case TOKENS ->
+                    new Reclaimable(used, () -> withReclaimer(it -> it.forgetTokens(clusterId)));
             case LOG, FORWARDED, WRITE_BUFFER, LEASES, INDEX, SETTINGS -> Reclaimable.NONE;
         };
     }

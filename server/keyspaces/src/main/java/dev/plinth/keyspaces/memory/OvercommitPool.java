@@ -16,13 +16,19 @@ import org.jspecify.annotations.Nullable;
  * size. Keyspaces get loans in turn. While a keyspace waits, any keyspace that keeps a loan for
  * seconds has to give it back. So clients that never read delay the others, but cannot stop them.
  *
- * <p>Any thread. Nothing here blocks, and no callback runs with the lock held.
+ * <p>Any thread may use it. Nothing here blocks, and no callback runs with the lock held.
  */
 public final class OvercommitPool {
-    /** A loan is due when others have waited for it at so many reviews, one each second. */
+    /**
+     * While keyspaces wait, a review runs each second. A loan is taken back after it has kept them
+     * waiting for this many reviews.
+     */
     static final int DUE_REVIEWS = 3;
 
-    /** A keyspace that does not come for its turn may no longer need it, so it loses its place. */
+    /**
+     * A keyspace loses its place in the queue if it has not used its turn after this many reviews,
+     * because it may no longer need a loan.
+     */
     static final int CLAIM_REVIEWS = 2;
 
     private final long limitBytes;
@@ -42,7 +48,7 @@ public final class OvercommitPool {
     /**
      * Adds a keyspace.
      *
-     * @param takeBack makes it repay all of its loans, soon
+     * @param takeBack asks the keyspace to repay all of its loans soon
      */
     public Account open(Runnable takeBack) {
         return new Account(takeBack);
@@ -68,7 +74,7 @@ public final class OvercommitPool {
                     lentBytes -= bytes;
                 }
             }
-            callNext();
+            notifyFirstInQueue();
         }
     }
 
@@ -79,9 +85,9 @@ public final class OvercommitPool {
         private long wantedBytes;
 
         /** Whether its waiters were told that it has the turn, and none has asked since. */
-        private boolean isCalled;
+        private boolean isNotified;
 
-        private int reviewsSinceCall;
+        private int reviewsSinceNotice;
         private boolean isClosed;
 
         private Account(Runnable takeBack) {
@@ -91,8 +97,8 @@ public final class OvercommitPool {
         /**
          * Returns a loan, or null if the caller has to wait.
          *
-         * @param waiter stands for the caller, and runs when it should ask again; must not take
-         *     long
+         * @param waiter identifies the caller, and runs when the caller should ask again; must not
+         *     take long
          */
         public @Nullable Loan tryBorrow(long bytes, Runnable waiter) {
             Loan loan = null;
@@ -100,7 +106,7 @@ public final class OvercommitPool {
                 if (isClosed) {
                     return null;
                 }
-                isCalled = false;
+                isNotified = false;
                 if ((queue.isEmpty() || equals(queue.getFirst())) && fits(bytes)) {
                     loan = new Loan(this, bytes);
                     loans.add(loan);
@@ -115,7 +121,7 @@ public final class OvercommitPool {
                     queue.add(this);
                 }
             }
-            callNext();
+            notifyFirstInQueue();
             return loan;
         }
 
@@ -127,16 +133,16 @@ public final class OvercommitPool {
                 }
                 leaveQueue();
             }
-            callNext();
+            notifyFirstInQueue();
         }
 
         private void leaveQueue() {
             queue.remove(this);
             waiters.clear();
-            isCalled = false;
+            isNotified = false;
         }
 
-        /** What the keyspace still holds no longer counts, and it gets nothing more. */
+        /** Closes the account. Its loans count as repaid, and it gets no further ones. */
         public void close() {
             List<Loan> own;
             synchronized (OvercommitPool.this) {
@@ -145,7 +151,7 @@ public final class OvercommitPool {
                 own = loans.stream().filter(loan -> equals(loan.account)).toList();
             }
             own.forEach(Loan::repay);
-            callNext();
+            notifyFirstInQueue();
         }
     }
 
@@ -154,10 +160,10 @@ public final class OvercommitPool {
     }
 
     /**
-     * Tells the first keyspace in the queue if there is room for its loan. Call this after each
-     * change.
+     * Runs the waiters of the first keyspace in the queue if there is room for its loan, and
+     * schedules a review. Call this after each change.
      */
-    private void callNext() {
+    private void notifyFirstInQueue() {
         List<Runnable> told = List.of();
         boolean needsReview;
         synchronized (this) {
@@ -165,9 +171,9 @@ public final class OvercommitPool {
                 return;
             }
             Account first = queue.getFirst();
-            if (!first.isCalled && fits(first.wantedBytes)) {
-                first.isCalled = true;
-                first.reviewsSinceCall = 0;
+            if (!first.isNotified && fits(first.wantedBytes)) {
+                first.isNotified = true;
+                first.reviewsSinceNotice = 0;
                 told = List.copyOf(first.waiters);
             }
             needsReview = !isReviewPlanned;
@@ -180,7 +186,8 @@ public final class OvercommitPool {
             try {
                 waiter.run();
             } catch (RejectedExecutionException _) {
-                // Its keyspace is stopping, and this thread may belong to another one.
+                // The waiter's keyspace is stopping. That must not fail this thread, which may work
+                // for another keyspace.
             }
         }
     }
@@ -197,17 +204,17 @@ public final class OvercommitPool {
                 return;
             }
             Account first = queue.getFirst();
-            if (!first.isCalled) {
+            if (!first.isNotified) {
                 for (Loan loan : loans) {
                     if (++loan.reviews % DUE_REVIEWS == 0) {
                         overdue.add(loan.account);
                     }
                 }
-            } else if (++first.reviewsSinceCall >= CLAIM_REVIEWS) {
+            } else if (++first.reviewsSinceNotice >= CLAIM_REVIEWS) {
                 first.leaveQueue();
             }
         }
-        callNext();
+        notifyFirstInQueue();
         overdue.forEach(account -> account.takeBack.run());
     }
 }

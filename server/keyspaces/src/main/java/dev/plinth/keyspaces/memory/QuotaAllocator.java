@@ -16,32 +16,38 @@ import java.util.function.LongSupplier;
  *
  * <p>Each store has a guaranteed part: the main store a sixteenth, and the keyspaces an eighth
  * together. The rest is the <em>common part</em>, of which a store may take seven eighths of what
- * the others leave. So a store that floods is stopped while there is still much left for the next
- * one. Several stores that flood end up with equal parts, as they free memory and ask for it again.
+ * the others leave. So a store that asks for more and more is stopped while there is still much
+ * left for the next one. Several such stores end up with equal parts, as they free memory and ask
+ * for it again.
  *
  * <p>Some memory is held for long. So when a store is refused memory although it has less than an
  * equal share, no store may grow beyond such a share (the <em>ration</em>) for a minute. If that
- * does not help within a second, the keyspace that holds the most has to give it back, and then the
- * next.
+ * does not help within a second, the keyspace that holds the most has to give its memory back, and
+ * then the next.
  *
- * <p>Any thread. A store within its guarantee writes nothing that others read. Stores that grow at
- * the same moment may exceed the total, by one operation each.
+ * <p>Any thread may use it. A store within its guarantee writes to no variable that other stores
+ * read. Stores that grow at the same moment may exceed the total, by one operation each.
  */
 final class QuotaAllocator {
     static final int RATIONED_SECONDS = 60;
 
+    // The total divided by these is guaranteed to the main store, and to all keyspaces together.
     private static final int MAIN_PARTS = 16;
     private static final int KEYSPACES_PARTS = 8;
 
     /**
-     * The keyspaces' part is divided at least by this, so that the guarantee does not fall with
-     * each of the first keyspaces.
+     * The keyspaces' part is divided into at least this many guarantees, so that the guarantee does
+     * not fall with each of the first keyspaces.
      */
     private static final int PLACES_MIN = 8;
 
+    /** A store must leave an eighth of the memory that the others have left. */
     private static final int LEFT_PARTS = 8;
 
-    /** Use counts in steps of this size, so that few operations change the sum. */
+    /**
+     * A store's use is rounded up to a multiple of this, so that few operations change {@link
+     * #taken}.
+     */
     private static final long STEP_BYTES = 16 << 10;
 
     private static final long NO_RATION = Long.MAX_VALUE;
@@ -49,7 +55,7 @@ final class QuotaAllocator {
     /**
      * The part of a store's use that can be taken from it.
      *
-     * @param takeBack frees all of it, soon
+     * @param takeBack asks the store to free all of these bytes soon
      */
     record Reclaimable(LongSupplier bytes, Runnable takeBack) {
         static final Reclaimable NONE = new Reclaimable(() -> 0, () -> {});
@@ -70,14 +76,13 @@ final class QuotaAllocator {
 
     private final AtomicBoolean isReviewPlanned = new AtomicBoolean();
 
-    /** The guarantee of a keyspace. */
-    private volatile long placeBytes;
+    private volatile long keyspaceGuaranteeBytes;
 
     /** The most that a store may have of the common part. */
     private volatile long rationBytes = NO_RATION;
 
     /** For how long the ration still holds. Guarded by this. */
-    private int secondsLeft;
+    private int rationSecondsLeft;
 
     /**
      * @param totalBytes what all stores have while there are keyspaces; 0 for no limit
@@ -87,16 +92,16 @@ final class QuotaAllocator {
         this.totalBytes = totalBytes;
         this.commonBytes = totalBytes - totalBytes / MAIN_PARTS - totalBytes / KEYSPACES_PARTS;
         this.inASecond = inASecond;
-        this.mainAccount = new Account(main, true, Reclaimable.NONE);
+        this.mainAccount = new Account(main, /* isMain= */ true, Reclaimable.NONE);
     }
 
     synchronized void add(MemoryQuota keyspace, Reclaimable reclaimable) {
         if (totalBytes == 0) {
             return;
         }
-        Account account = new Account(keyspace, false, reclaimable);
+        Account account = new Account(keyspace, /* isMain= */ false, reclaimable);
         keyspaces.put(keyspace, account);
-        divide();
+        updateGuarantees();
         main.shareThrough(mainAccount);
         keyspace.shareThrough(account);
         mainAccount.refresh();
@@ -110,27 +115,30 @@ final class QuotaAllocator {
             return;
         }
         account.close();
-        divide();
+        updateGuarantees();
         if (keyspaces.isEmpty()) {
             main.shareThrough(null);
         }
     }
 
-    private void divide() {
-        long before = placeBytes;
-        placeBytes = guaranteeOf(keyspaces.size());
-        if (before != placeBytes) {
+    private void updateGuarantees() {
+        long before = keyspaceGuaranteeBytes;
+        keyspaceGuaranteeBytes = guaranteeOf(keyspaces.size());
+        if (before != keyspaceGuaranteeBytes) {
             keyspaces.values().forEach(Account::refresh);
         }
     }
 
     private long guaranteeOf(int count) {
-        // A power of two, so that the guarantees seldom change.
+        // Round the count up to a power of two, so that the guarantees seldom change.
         int places = Math.max(PLACES_MIN, Integer.highestOneBit(2 * count - 1));
         return totalBytes / KEYSPACES_PARTS / places;
     }
 
-    /** How many keyspaces can each be guaranteed so much. A few are always allowed. */
+    /**
+     * Returns how many keyspaces can each be guaranteed {@code leastBytes}, but at least {@link
+     * #PLACES_MIN}.
+     */
     long keyspacesMax(long leastBytes) {
         return totalBytes == 0
                 ? Long.MAX_VALUE
@@ -139,7 +147,7 @@ final class QuotaAllocator {
     }
 
     /**
-     * Whether so many keyspaces could all have their guarantee. When the guarantee falls, the
+     * Whether {@code count} keyspaces could all have their guarantee. When the guarantee falls, the
      * present keyspaces keep what they hold, and the common part must have room for that.
      */
     synchronized boolean canGuarantee(int count) {
@@ -148,7 +156,8 @@ final class QuotaAllocator {
                 keyspaces.keySet().stream()
                         .mapToLong(each -> Math.max(0, each.usedBytes() - bytes))
                         .sum();
-        return bytes >= placeBytes || beyond + mainAccount.own.get() <= commonBytes;
+        return bytes >= keyspaceGuaranteeBytes
+                || beyond + mainAccount.commonBytesUsed.get() <= commonBytes;
     }
 
     private void planReview() {
@@ -165,21 +174,23 @@ final class QuotaAllocator {
         isReviewPlanned.set(false);
         List<Account> all = new ArrayList<>(keyspaces.values());
         all.add(mainAccount);
-        long rivals = all.stream().filter(each -> each.isShort || each.own.get() > 0).count();
-        long equalBytes = mostOf(commonBytes) / Math.max(1, rivals);
+        long rivals =
+                all.stream().filter(each -> each.isShort || each.commonBytesUsed.get() > 0).count();
+        long equalBytes = allowedPartOf(commonBytes) / Math.max(1, rivals);
         boolean wasRationed = rationBytes != NO_RATION;
         Reclaimable largest = wasRationed ? largestReclaimable(equalBytes) : Reclaimable.NONE;
         boolean isUnfair = isOverrun();
         for (Account each : all) {
             boolean isDeprived = each.isShort && each.attainableBytes() < equalBytes;
             isUnfair |= isDeprived;
-            // The next review sees whether the ration or what was given back has been enough.
+            // If this review begins the ration or takes memory back, keep the store marked, so that
+            // the next review checks whether that was enough.
             each.isShort = isDeprived && (!wasRationed || !largest.equals(Reclaimable.NONE));
         }
         if (isUnfair) {
             rationBytes = equalBytes;
-            secondsLeft = RATIONED_SECONDS;
-        } else if (--secondsLeft <= 0) {
+            rationSecondsLeft = RATIONED_SECONDS;
+        } else if (--rationSecondsLeft <= 0) {
             rationBytes = NO_RATION;
             return Reclaimable.NONE;
         }
@@ -196,19 +207,20 @@ final class QuotaAllocator {
     }
 
     /**
-     * Chooses the keyspace above the equal share that can give the most back. It skips one that
-     * mostly holds leases, which would lose its clients for nothing.
+     * Among the keyspaces above the equal share, chooses the one that can give the most back. It
+     * skips a keyspace that mostly holds leases: these cannot be taken back, so its clients would
+     * be disconnected for nothing.
      */
     private Reclaimable largestReclaimable(long equalBytes) {
         return keyspaces.values().stream()
-                .filter(each -> each.own.get() - STEP_BYTES > equalBytes)
+                .filter(each -> each.commonBytesUsed.get() - STEP_BYTES > equalBytes)
                 .map(each -> each.reclaimable)
                 .filter(reclaimable -> reclaimable.bytes().getAsLong() > equalBytes / 2)
                 .max(Comparator.comparingLong(reclaimable -> reclaimable.bytes().getAsLong()))
                 .orElse(Reclaimable.NONE);
     }
 
-    private static long mostOf(long leftBytes) {
+    private static long allowedPartOf(long leftBytes) {
         return leftBytes - leftBytes / LEFT_PARTS;
     }
 
@@ -218,9 +230,11 @@ final class QuotaAllocator {
         private final Reclaimable reclaimable;
 
         /** This store's part of {@link #taken}. */
-        private final AtomicLong own = new AtomicLong();
+        private final AtomicLong commonBytesUsed = new AtomicLong();
 
+        /** Whether the store has reported a shortage that the next review must look at. */
         private volatile boolean isShort;
+
         private volatile boolean isClosed;
 
         Account(MemoryQuota quota, boolean isMain, Reclaimable reclaimable) {
@@ -230,7 +244,7 @@ final class QuotaAllocator {
         }
 
         private long guarantee() {
-            return isMain ? totalBytes / MAIN_PARTS : placeBytes;
+            return isMain ? totalBytes / MAIN_PARTS : keyspaceGuaranteeBytes;
         }
 
         @Override
@@ -240,12 +254,14 @@ final class QuotaAllocator {
 
         @Override
         public long maxBytes() {
-            return guarantee() + mostOf(commonBytes);
+            return guarantee() + allowedPartOf(commonBytes);
         }
 
-        /** What the others let it have of the common part. */
+        /** How much of the common part this store may have, given what the others use. */
         private long attainableBytes() {
-            return mostOf(Math.clamp(commonBytes - (taken.get() - own.get()), 0, commonBytes));
+            return allowedPartOf(
+                    Math.clamp(
+                            commonBytes - (taken.get() - commonBytesUsed.get()), 0, commonBytes));
         }
 
         @Override
@@ -260,8 +276,8 @@ final class QuotaAllocator {
          */
         @Override
         public void refresh() {
-            for (long excess = excess(); excess != own.get(); excess = excess()) {
-                taken.addAndGet(excess - own.getAndSet(excess));
+            for (long excess = excess(); excess != commonBytesUsed.get(); excess = excess()) {
+                taken.addAndGet(excess - commonBytesUsed.getAndSet(excess));
                 if (isOverrun()) {
                     planReview();
                 }

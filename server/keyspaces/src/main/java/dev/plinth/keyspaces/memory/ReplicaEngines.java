@@ -14,16 +14,18 @@ public interface ReplicaEngines {
     /** How to open a replica's files. */
     EngineOptions options();
 
-    /** What all stores have together; 0 if there is no limit. */
+    /** How much of this kind of memory all stores have together; 0 if there is no limit. */
     long totalBytes(Kind kind);
 
     /**
      * Gives an opened replica its share of the memory and the disk, until its parts are closed.
      *
-     * @return where it borrows beyond that share
+     * @return the account from which the replica borrows memory beyond its share
      */
     OvercommitPool.Account join(Engine engine, DataDir dir, RunningParts parts);
 
-    /** Whether a keyspace's replica has stopped for lack of room on the disk, and must stay so. */
+    /**
+     * Whether a keyspace's replica has stopped for lack of room on the disk, and must stay stopped.
+     */
     boolean lacksRoom(long clusterId);
 }

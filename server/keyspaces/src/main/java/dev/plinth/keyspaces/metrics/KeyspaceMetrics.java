@@ -26,8 +26,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The series about keyspaces in the member's own metrics. Totals cover all of them. At most {@link
- * #SHOWN_MAX} have series of their own: those in trouble first, then by name. Any thread.
+ * Adds the series about keyspaces to the member's own metrics. The totals cover all keyspaces. At
+ * most {@link #SHOWN_MAX} keyspaces have series of their own: first those in trouble, then those
+ * near their quota, and then the rest, each by name. Any thread may use it.
  */
 public final class KeyspaceMetrics {
     public static final int SHOWN_MAX = 100;
@@ -35,7 +36,7 @@ public final class KeyspaceMetrics {
     /** How long readings are reused, because one scrape asks for them many times. */
     private static final long READINGS_NANOS = 100_000_000L;
 
-    private static final Pattern NAMED = Pattern.compile("[{,]keyspace=\"[^\"]");
+    private static final Pattern KEYSPACE_LABEL = Pattern.compile("[{,]keyspace=\"[^\"]");
 
     private final LocalKeyspaces keyspaces;
     private final LongToIntFunction connections;
@@ -60,7 +61,12 @@ public final class KeyspaceMetrics {
         this.clock = clock;
     }
 
-    /** Registers the series, with one for each reason that {@link #refused} may get. */
+    /**
+     * Registers the series.
+     *
+     * @param reasons all reasons that {@link #refused} may be called with, so that each has a
+     *     series from the start
+     */
     public void register(Metrics metrics, List<String> reasons) {
         Labeled<Counter> refused =
                 metrics.counters(
@@ -79,7 +85,7 @@ public final class KeyspaceMetrics {
                 "Active keyspaces that are, on this member, serving, leading, down, leaderless, alarmed, refusing, near-quota or port-closed.",
                 "condition",
                 this::conditions);
-        registerEach(metrics);
+        registerPerKeyspace(metrics);
     }
 
     /** Lets the main store's probes and status count the keyspaces. */
@@ -93,52 +99,52 @@ public final class KeyspaceMetrics {
                 () -> (int) readings().stream().filter(each -> !each.reasons().isEmpty()).count());
     }
 
-    private void registerEach(Metrics metrics) {
+    private void registerPerKeyspace(Metrics metrics) {
         metrics.gauges(
                 "plinth_keyspace_up",
                 "1 if this member serves the keyspace. This label has at most 100 values, those in trouble first.",
                 "keyspace",
-                shown(each -> bit(each.store() != null)));
+                perKeyspace(each -> bit(each.store() != null)));
         metrics.gauges(
                 "plinth_keyspace_connections",
                 "Open client connections of the keyspace.",
                 "keyspace",
-                shown(each -> (long) each.connections()));
+                perKeyspace(each -> (long) each.connections()));
         metrics.gauges(
                 "plinth_keyspace_has_leader",
                 "1 if this member knows a leader of the keyspace.",
                 "keyspace",
-                stored(store -> bit(store.hasLeader())));
+                perServingKeyspace(store -> bit(store.hasLeader())));
         metrics.gauges(
                 "plinth_keyspace_has_alarm",
                 "1 if the keyspace has an alarm.",
                 "keyspace",
-                stored(store -> bit(store.hasAlarm())));
+                perServingKeyspace(store -> bit(store.hasAlarm())));
         metrics.gauges(
                 "plinth_keyspace_revision",
                 "The current revision of the keyspace.",
                 "keyspace",
-                stored(Store::revision));
+                perServingKeyspace(Store::revision));
         metrics.gauges(
                 "plinth_keyspace_db_size_bytes",
                 "Size of the keyspace's database file.",
                 "keyspace",
-                stored(Store::sizeBytes));
+                perServingKeyspace(Store::sizeBytes));
         metrics.gauges(
                 "plinth_keyspace_quota_bytes",
                 "Quota for the keyspace's database file.",
                 "keyspace",
-                stored(Store::quotaBytes));
+                perServingKeyspace(Store::quotaBytes));
         metrics.gauges(
                 "plinth_keyspace_disk_bytes",
                 "Size of all files of the keyspace on this member, with its log.",
                 "keyspace",
-                stored(Store::diskBytes));
+                perServingKeyspace(Store::diskBytes));
         metrics.gauges(
                 "plinth_keyspace_refusals",
                 "Requests of the keyspace that were rejected or delayed for lack of memory, or rejected by the quota of a prefix.",
                 "keyspace",
-                stored(Store::refusedCalls));
+                perServingKeyspace(Store::refusedCalls));
         metrics.gauges(
                 "plinth_keyspace_refusing",
                 "1 for each reason why the keyspace refuses valid calls on this member. It has no series otherwise.",
@@ -156,13 +162,17 @@ public final class KeyspaceMetrics {
         return values;
     }
 
-    /** Takes each series that names a keyspace, or one of its users, out of the member's page. */
+    /**
+     * Returns the text of the member's {@code /metrics} without the series that name a keyspace or
+     * one of its users.
+     */
     public static String withoutNames(String page) {
         return page.lines()
-                .filter(line -> !NAMED.matcher(line).find())
+                .filter(line -> !KEYSPACE_LABEL.matcher(line).find())
                 .collect(Collectors.joining("\n", "", "\n"));
     }
 
+    /** Counts a refused connection. */
     public void refused(String reason) {
         Labeled<Counter> counters = refusals;
         if (counters != null) {
@@ -195,27 +205,27 @@ public final class KeyspaceMetrics {
 
     private Map<String, Double> conditions() {
         List<Reading> all = readings();
-        double serving = count(all, _ -> true);
+        double serving = countServing(all, _ -> true);
         return Map.of(
                 "serving",
                 serving,
                 "down",
                 all.size() - serving,
                 "leading",
-                count(all, Store::isLeader),
+                countServing(all, Store::isLeader),
                 "leaderless",
-                count(all, store -> !store.hasLeader()),
+                countServing(all, store -> !store.hasLeader()),
                 "alarmed",
-                count(all, Store::hasAlarm),
+                countServing(all, Store::hasAlarm),
                 "refusing",
                 (double) all.stream().filter(each -> !each.reasons().isEmpty()).count(),
                 "near-quota",
-                count(all, Store::isNearQuota),
+                countServing(all, Store::isNearQuota),
                 "port-closed",
                 (double) all.stream().filter(Reading::isPortClosed).count());
     }
 
-    private static double count(List<Reading> all, Predicate<Store> condition) {
+    private static double countServing(List<Reading> all, Predicate<Store> condition) {
         return (double)
                 all.stream()
                         .filter(each -> each.store() != null && condition.test(each.store()))
@@ -226,11 +236,15 @@ public final class KeyspaceMetrics {
         return isSet ? 1 : 0;
     }
 
-    private Supplier<Map<String, Double>> stored(ToLongFunction<Store> value) {
-        return shown(each -> each.store() == null ? null : value.applyAsLong(each.store()));
+    private Supplier<Map<String, Double>> perServingKeyspace(ToLongFunction<Store> value) {
+        return perKeyspace(each -> each.store() == null ? null : value.applyAsLong(each.store()));
     }
 
-    private Supplier<Map<String, Double>> shown(Function<Reading, @Nullable Long> value) {
+    /**
+     * Returns a gauge's values by keyspace name, for the first {@link #SHOWN_MAX} keyspaces. A null
+     * value gives no series.
+     */
+    private Supplier<Map<String, Double>> perKeyspace(Function<Reading, @Nullable Long> value) {
         return () -> {
             List<Reading> all = readings();
             Map<String, Double> values = new HashMap<>();

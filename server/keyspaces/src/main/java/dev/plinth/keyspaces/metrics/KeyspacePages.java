@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
 public final class KeyspacePages implements MetricsHttp.Screen {
     public static final String PREFIX = "/keyspaces/";
 
-    /** Finds the fixed paths of a replica. */
+    /**
+     * Finds the handler of a replica's HTTP endpoints, such as {@code /metrics} and {@code
+     * /health}.
+     */
     public interface Endpoints {
         StatusEndpoints of(Replica replica) throws StartException;
     }
@@ -63,30 +66,31 @@ public final class KeyspacePages implements MetricsHttp.Screen {
             return true;
         }
         String path = uri.rawPath();
-        int end = path.indexOf('/', PREFIX.length());
-        if (!path.startsWith(PREFIX) || end < 0) {
+        int nameEnd = path.indexOf('/', PREFIX.length());
+        if (!path.startsWith(PREFIX) || nameEnd < 0) {
             return false;
         }
         QueryStringDecoder rest =
-                new QueryStringDecoder(path.substring(end) + "?" + uri.rawQuery());
+                new QueryStringDecoder(path.substring(nameEnd) + "?" + uri.rawQuery());
         HttpRoute route = HttpRoute.of(rest.path());
         if (route == null || !route.isOnMetricsPort()) {
             return false;
         }
-        Keyspace keyspace = keyspaces.catalog().byName(path.substring(PREFIX.length(), end));
+        Keyspace keyspace = keyspaces.catalog().byName(path.substring(PREFIX.length(), nameEnd));
         if (keyspace == null) {
             HttpConnection.refuse(response, HttpResponseStatus.NOT_FOUND, "no such keyspace\n");
             return true;
         }
         Replica replica = keyspaces.replica(keyspace.clusterId());
         String trouble = "this keyspace does not run on this member";
-        // The replica does not know what keeps its clients from reaching it.
-        List<KeyspaceObstacles.Found> outside =
+        // The replica's own health checks cannot see what keeps clients from reaching it, such as a
+        // closed port.
+        List<KeyspaceObstacles.Found> frontendObstacles =
                 route == HttpRoute.HEALTH || route == HttpRoute.READYZ
                         ? obstacles.atFrontend(keyspace.clusterId(), keyspace.address())
                         : List.of();
-        if (!outside.isEmpty()) {
-            trouble = outside.getFirst().text();
+        if (!frontendObstacles.isEmpty()) {
+            trouble = frontendObstacles.getFirst().text();
         } else if (replica != null && replica.end() == null) {
             try {
                 return endpoints

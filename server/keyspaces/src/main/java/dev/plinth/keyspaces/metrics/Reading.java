@@ -18,16 +18,17 @@ import org.jspecify.annotations.Nullable;
  */
 record Reading(String name, int connections, List<String> reasons, @Nullable Store store) {
     /**
-     * The share of the quota that counts as near. It is lower than in the alert, so that the series
-     * exists by the time that it matters.
+     * A database that fills more than this share of its quota is near the quota. The alert's
+     * threshold is higher, so that the keyspace has its own series before the alert needs them.
      */
     private static final double NEAR_QUOTA = 0.8;
 
     /**
-     * What a replica says about itself.
+     * The figures of a replica that serves clients.
      *
      * @param quotaBytes not positive if there is no quota
-     * @param refusedCalls since its start, for lack of memory or by the quota of a prefix
+     * @param refusedCalls the calls that it has refused since its start, for lack of memory or
+     *     because of the quota of a prefix
      */
     record Store(
             boolean hasLeader,
@@ -39,7 +40,7 @@ record Reading(String name, int connections, List<String> reasons, @Nullable Sto
             long diskBytes,
             long refusedCalls,
             List<KeyspaceObstacles.Found> obstacles) {
-        /** Null unless the replica serves clients. */
+        /** Reads a replica's figures. Returns null unless it serves clients. */
         static @Nullable Store of(LocalKeyspaces keyspaces, long clusterId) {
             Replica replica = keyspaces.replica(clusterId);
             if (replica == null || replica.end() != null || !keyspaces.isReady(replica)) {
@@ -59,7 +60,7 @@ record Reading(String name, int connections, List<String> reasons, @Nullable Sto
                         refusedCalls(replica.services()),
                         KeyspaceObstacles.of(replica));
             } catch (RuntimeException _) {
-                // It has closed meanwhile, which must not fail the member's own metrics.
+                // The replica has closed meanwhile, which must not fail the member's own metrics.
                 return null;
             }
         }
@@ -82,8 +83,8 @@ record Reading(String name, int connections, List<String> reasons, @Nullable Sto
     }
 
     /**
-     * Returns 0 for a keyspace in trouble, 1 for one near its quota, and 2 otherwise. Low values
-     * get their own series first.
+     * Returns 0 for a keyspace in trouble, 1 for one near its quota, and 2 otherwise. Only a
+     * limited number of keyspaces get their own series, and low values come first.
      */
     int urgency() {
         if (store == null || !store.hasLeader() || !reasons.isEmpty()) {

@@ -1,4 +1,4 @@
-/** What an operator's monitoring learns about keyspaces. */
+/** Exports the metrics and the health endpoints of keyspaces. */
 @NullMarked
 package dev.plinth.keyspaces.metrics;
 

@@ -17,19 +17,20 @@ import java.util.concurrent.Executor;
  * The {@link StorePolicy} of a keyspace's replica. It differs from the main store's because a
  * replica shares its threads, heap and signing key with other stores.
  *
- * @param overcommit where it borrows for watch messages that exceed its budget
+ * @param overcommit the account from which the replica borrows memory for watch messages that
+ *     exceed its budget
  */
 public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
         implements StorePolicy {
-    /** The raft loops of all keyspaces share their threads. */
+    /** Returns false, because the raft loops of all keyspaces share their threads. */
     @Override
     public boolean mayBlockRaftLoop() {
         return false;
     }
 
     /**
-     * False, because a missing name does not show that a replica has not started. It gets its vote
-     * only after it has caught up.
+     * Returns false, so that a replica which has not published its name in its group is not taken
+     * for one that has never started. A replica gets its vote only after it has caught up.
      */
     @Override
     public boolean publishesNames() {
@@ -46,7 +47,9 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
         return tokens.onlyFor(clusterId);
     }
 
-    /** The member has warned about its flags already, so its keyspaces need not. */
+    /**
+     * Turns the warnings about flags into debug lines, because the member has logged them already.
+     */
     @Override
     public Log flagWarnings(Log log) {
         return log.scoped("keyspace-id", Long.toHexString(clusterId), _ -> true);
@@ -55,6 +58,7 @@ public record KeyspacePolicy(long clusterId, OvercommitPool.Account overcommit)
     @Override
     public ClientPolicy newClientPolicy(
             Engine engine, AuthStore auth, MemoryBudget memory, ServiceLimits limits) {
+        // Count all unread messages as this keyspace's use, so that they can be taken back.
         memory.showWholeBacklog();
         return new TenantPolicy(
                 auth, engine.alarms(), engine.store().quotas(), memory, limits, overcommit);

@@ -14,6 +14,9 @@ import java.util.List;
  * Decides how much memory a keyspace's writes reserve for their responses, such as the previous
  * values that they return. Unlike the main store, it assumes the worst case: that a tenant enlarges
  * its values between the estimate and the write.
+ *
+ * <p>A <i>kept value</i> is the stored value that a put with {@code ignore_value} copies. Each is
+ * charged as if its key-value pair had the size {@code pairBytes}.
  */
 final class PessimisticCharging implements ResponseCharging {
     /** A response may exceed its reservation by this much, which the charge for its call covers. */
@@ -30,8 +33,8 @@ final class PessimisticCharging implements ResponseCharging {
     }
 
     /**
-     * Returns 0: every write is estimated. An allowance for each keyspace would add up to more than
-     * the heap.
+     * Returns 0: every write is estimated. If each keyspace could make some writes without an
+     * estimate, they would add up to more than the heap.
      */
     @Override
     public int unestimatedWritesMax() {
@@ -39,9 +42,9 @@ final class PessimisticCharging implements ResponseCharging {
     }
 
     /**
-     * A range delete must first catch up, because a member that is behind does not know all keys
-     * that a range delete will find. Their tombstones could take more than the heap that all
-     * keyspaces share.
+     * Makes the member apply all committed entries before it estimates a range delete, because a
+     * member that is behind does not know all keys that the delete will find. Their tombstones
+     * could take more than the heap that all keyspaces share.
      */
     @Override
     public boolean mustCatchUp(MessageLite write) {
@@ -82,20 +85,21 @@ final class PessimisticCharging implements ResponseCharging {
     public boolean reserveOrWait(Memory call, long estimatedBytes, long keptBytes, Runnable retry)
             throws RefusedException {
         long bytes = estimatedBytes + keptBytes;
-        long kept = keptBytes / bytesPerKeptValue;
-        // Beside many busy keyspaces, a share may be too small even for one value.
-        if (kept == 1 && keptBytes > memory.largestBytes() && call.tryOvercommit(bytes)) {
+        long keptValues = keptBytes / bytesPerKeptValue;
+        // Beside many busy keyspaces, this keyspace's budget may be too small even for one value. A
+        // single value may therefore exceed it.
+        if (keptValues == 1 && keptBytes > memory.largestBytes() && call.tryOvercommit(bytes)) {
             return true;
         }
-        if (kept > 0) {
-            Reservation.checkAttainable(memory, bytes, largest -> remedy(kept, largest));
+        if (keptValues > 0) {
+            Reservation.checkAttainable(memory, bytes, largest -> remedy(keptValues, largest));
         }
         return call.reserveOrWait(bytes, retry);
     }
 
-    private String remedy(long kept, long largestBytes) {
+    private String remedy(long keptValues, long largestBytes) {
         return "in a keyspace, each of its "
-                + kept
+                + keptValues
                 + " puts with ignore_value counts as "
                 + bytesPerKeptValue
                 + " bytes, because the value may grow, so at most "
@@ -104,8 +108,9 @@ final class PessimisticCharging implements ResponseCharging {
     }
 
     /**
-     * Whether a response may be larger than its reservation. The excess must be charged, because a
-     * tenant could get a few more pairs in each of thousands of calls at once.
+     * Charges what a response needs beyond its reservation, and returns whether that has succeeded.
+     * The excess must be charged, because a tenant could get a few more key-value pairs in each of
+     * thousands of calls at once.
      */
     @Override
     public boolean mayReturn(Memory call, long bytes) {

@@ -8,11 +8,11 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Limits the memory of a keyspace's open calls. HTTP/2's limit of streams applies to each
- * connection, so without this quota a few connections could fill the heap. Any thread.
+ * connection, so without this quota a few connections could fill the heap. Any thread may use it.
  */
 final class TenantCallQuota implements CallQuota {
-    /** The quota divided by this is kept for renewals of leases. */
-    private static final int VITAL_PARTS = 8;
+    /** The quota divided by this is kept for the <i>exempt</i> calls, which renew leases. */
+    private static final int LEASE_RENEWAL_PARTS = 8;
 
     private final AtomicLong usedBytes = new AtomicLong();
     private final MemoryQuota quota;
@@ -20,7 +20,7 @@ final class TenantCallQuota implements CallQuota {
 
     TenantCallQuota(MemoryQuota quota) {
         this.quota = quota.withUsage(usedBytes::get);
-        this.spare = new ReservedCapacity(() -> quota.limitBytes() / VITAL_PARTS);
+        this.spare = new ReservedCapacity(() -> quota.limitBytes() / LEASE_RENEWAL_PARTS);
     }
 
     @Override
@@ -29,8 +29,8 @@ final class TenantCallQuota implements CallQuota {
     }
 
     /**
-     * The reserved capacity comes on top of the quota, because streams of lease renewals may fill
-     * the quota permanently.
+     * Returns the capacity for health checks and compactions that find the quota full. It comes on
+     * top of the quota, because streams of lease renewals may fill the quota permanently.
      */
     @Override
     public ReservedCapacity reservedCapacity() {
@@ -44,7 +44,7 @@ final class TenantCallQuota implements CallQuota {
 
     private long bytesMax(boolean isExempt) {
         long all = quota.limitBytes();
-        return isExempt ? all : all - all / VITAL_PARTS;
+        return isExempt ? all : all - all / LEASE_RENEWAL_PARTS;
     }
 
     @Override

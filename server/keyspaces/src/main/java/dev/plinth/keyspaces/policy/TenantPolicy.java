@@ -26,16 +26,21 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * The limits for the clients of a keyspace, which keep one tenant from exhausting what all stores
  * share. <em>Settings</em> are its users, roles, alarms and prefix quotas, which stay in the heap.
- * Any thread.
+ * Any thread may use it.
  */
 public final class TenantPolicy implements ClientPolicy {
     /** A transaction may always have this many compares and operations over ranges of keys. */
     private static final int TXN_RANGES = 1024;
 
-    /** So many JSON values may be in any document, as for nested transactions. */
+    /**
+     * A JSON request may always have this many values, which leaves room for nested transactions.
+     */
     private static final long VALUES_BASE = 1 << 16;
 
-    /** A compare and two operations have about 40 values if they spell out every field. */
+    /**
+     * The further JSON values for each operation that a transaction may have. A compare and two
+     * operations have about 40 values if they spell out every field.
+     */
     private static final long VALUES_PER_OPERATION = 64;
 
     /**
@@ -66,8 +71,8 @@ public final class TenantPolicy implements ClientPolicy {
     private final OvercommitPool.Account overcommit;
     private final AtomicLong reservedBytes = new AtomicLong();
 
-    /** The changes that have a reservation. Guarded by this. */
-    private int underWay;
+    /** The number of changes of settings that have a reservation. Guarded by this. */
+    private int pendingChanges;
 
     public TenantPolicy(
             AuthStore auth,
@@ -94,7 +99,9 @@ public final class TenantPolicy implements ClientPolicy {
         calls = new TenantCallQuota(quotas.of(Kind.CALLS));
     }
 
-    /** Where the keyspace borrows for watch messages that exceed its budget. */
+    /**
+     * The account from which the keyspace borrows memory for watch messages that exceed its budget.
+     */
     public OvercommitPool.Account overcommit() {
         return overcommit;
     }
@@ -106,7 +113,7 @@ public final class TenantPolicy implements ClientPolicy {
      */
     @Override
     public void checkTxn(TxnRequest txn) throws RefusedException {
-        // The compares and the two branches.
+        // Without nesting, the compares and each of the two branches may have txnOperationsMax.
         long allowed = Math.max(TXN_RANGES, 3L * txnOperationsMax);
         int ranges = TxnRanges.count(txn);
         if (ranges > allowed) {
@@ -154,22 +161,22 @@ public final class TenantPolicy implements ClientPolicy {
                 request instanceof AlarmRequest alarm
                                 && alarm.getAction() == AlarmRequest.AlarmAction.ACTIVATE
                         ? ALARM_BYTES
-                        : auth.growthBytes(request, underWay);
+                        : auth.growthBytes(request, pendingChanges);
         if (bytes == 0) {
             return () -> {};
         }
-        if (lacksSettings(bytes)) {
+        if (exceedsSettingsLimit(bytes)) {
             throw settingsRefusal();
         }
         reservedBytes.addAndGet(bytes);
-        underWay++;
+        pendingChanges++;
         settings.refresh();
         return () -> release(bytes);
     }
 
     private synchronized void release(long bytes) {
         reservedBytes.addAndGet(-bytes);
-        underWay--;
+        pendingChanges--;
     }
 
     private RefusedException settingsRefusal() {
@@ -180,7 +187,7 @@ public final class TenantPolicy implements ClientPolicy {
                 "delete some of them");
     }
 
-    private boolean lacksSettings(long moreBytes) {
+    private boolean exceedsSettingsLimit(long moreBytes) {
         return settings.usedBytes() + moreBytes > settingBytesMax();
     }
 
@@ -194,7 +201,7 @@ public final class TenantPolicy implements ClientPolicy {
      */
     @Override
     public boolean areSettingsFull() {
-        return lacksSettings(ALARM_BYTES);
+        return exceedsSettingsLimit(ALARM_BYTES);
     }
 
     /**
@@ -210,7 +217,8 @@ public final class TenantPolicy implements ClientPolicy {
 
     @Override
     public boolean arePutsRefused() {
-        return prefixQuotas.heapBytes() > QUOTA_BYTES_FREE && lacksSettings(0);
+        return prefixQuotas.heapBytes() > QUOTA_BYTES_FREE
+                && exceedsSettingsLimit(/* moreBytes= */ 0);
     }
 
     @Override

@@ -17,14 +17,16 @@ import org.jspecify.annotations.Nullable;
  * long.
  *
  * <p>A long message stays charged to the keyspace's memory budget until the client has read it.
- * Once such a backlog fills its quarter of the budget, a long message is only accepted while the
- * budget has a reserve and its connection holds little. So a frozen client leaves the reserve to
- * others. A message that exceeds the whole budget also needs a loan from the process's {@link
- * OvercommitPool}. If many frozen connections hold the reserve, a loan replaces it, so that the
- * streams that read do not wait for ever.
+ * Unread messages, the <i>backlog</i>, normally get a quarter of the budget. A second quarter is
+ * the <i>reserve</i>. A long message may use the reserve only while its connection has few unread
+ * long messages. So a client that has stopped reading leaves the reserve to others. A message that
+ * exceeds the whole budget also needs a loan from the process's {@link OvercommitPool}. If many
+ * such clients together fill the reserve, messages get loans instead, so that the streams that are
+ * read do not wait for ever.
  *
  * <p>Short messages also stay charged once the call's queue is no longer ready for more, but they
- * only wait when the whole budget is full. Thread-safe; tiny messages that are read cost nothing.
+ * only wait when the whole budget is full. Tiny messages are not charged if the client reads them.
+ * Thread-safe.
  */
 final class TenantWatchLimiter implements WatchLimiter {
     /** Up to this size, a stream that can send gets events whatever the others hold. */
@@ -33,15 +35,22 @@ final class TenantWatchLimiter implements WatchLimiter {
     /** Up to this size, events need no reserve, and do not count for their connection. */
     private static final int SHORT_BYTES_MAX = 16 << 10;
 
-    /** While the budget has room, so much may be sent ahead, so that messages share a write. */
+    /**
+     * While the budget has room, this many bytes may be sent although the call is not ready, so
+     * that several messages share one write to the socket.
+     */
     private static final int AHEAD_BYTES_MAX = 32 << 10;
 
-    /** The objects of a response that waits to be sent, without its bytes. */
+    /** The heap that a waiting response without events takes, besides its encoded bytes. */
     private static final int RESPONSE_BYTES = 256;
 
-    /** So many of those may wait on a stream although the budget is full. */
+    /** This many responses without events may wait on a stream although the budget is full. */
     private static final int TIGHT_RESPONSES_MAX = 4;
 
+    /**
+     * A connection gets no long message from the reserve while its unread ones exceed the budget
+     * divided by this.
+     */
     private static final int CONNECTION_BUDGET_PARTS = 8;
 
     private final MemoryBudget memory;
@@ -53,10 +62,12 @@ final class TenantWatchLimiter implements WatchLimiter {
     /** What is charged for messages that are sent, but not read. */
     private final AtomicLong stalledBytes = new AtomicLong();
 
-    /** How much of that counts for the connection. */
+    /**
+     * The part of {@link #stalledBytes} for long messages, which also counts for the connection.
+     */
     private final AtomicLong stalledLongBytes = new AtomicLong();
 
-    /** The loan for the first of them, if it has one. */
+    /** The loan of a message that is sent but not read, if there is one. */
     private final AtomicReference<@Nullable Grant> stalledLoan = new AtomicReference<>();
 
     private volatile boolean isClosed;
@@ -79,8 +90,8 @@ final class TenantWatchLimiter implements WatchLimiter {
     }
 
     /**
-     * Returns the charge for events. Long events are charged their size in the heap, or their size
-     * with previous pairs if that may be larger.
+     * Returns the charge for events. Long events are charged their size in the heap, or, if that is
+     * more, the size that they may reach with their previous key-value pairs ({@code prev_kv}).
      */
     @Override
     public long chargeOf(WatchEvents events, boolean previousPairs) {
@@ -118,7 +129,10 @@ final class TenantWatchLimiter implements WatchLimiter {
         return loan == null ? null : loan::repay;
     }
 
-    /** Short events need no reserve, so they must stay short while the budget is full. */
+    /**
+     * Returns how much the previous key-value pairs may add to a message. Short events need no
+     * reserve, so they must stay short while the budget is full.
+     */
     @Override
     public int addedBytesMax(WatchEvents events, int usualBytes) {
         long bytes = events.encodedBytes();
@@ -154,7 +168,10 @@ final class TenantWatchLimiter implements WatchLimiter {
         }
     }
 
-    /** A message that is sent but not read keeps its loan. */
+    /**
+     * Releases a message's loan, or keeps it until {@link #wasRead} if the client has unread
+     * messages.
+     */
     @Override
     public void dequeued(long bytes, Grant grant) {
         if (isLong(bytes)) {

@@ -14,8 +14,13 @@ final class ClientUrls {
     private ClientUrls() {}
 
     /**
+     * Returns the URLs at which clients reach the keyspace on this member. It derives them from the
+     * member's own URLs, except those of Unix sockets, and those without TLS whose host serves a
+     * keyspace's port only with TLS.
+     *
+     * @param address the port, TLS server names and client names that lead to the keyspace
      * @param advertised the member's own client URLs
-     * @param listening the URLs on which it listens for clients
+     * @param listening the URLs on which the member listens for clients
      */
     static List<String> of(Address address, List<ListenUrl> advertised, List<ListenUrl> listening) {
         return advertised.stream()
@@ -32,12 +37,14 @@ final class ClientUrls {
      * Returns the URL that leads to the keyspace in place of a member's URL; null if there is none.
      */
     private static @Nullable String of(Address address, ListenUrl url) {
+        // Client names come from certificates, so they need TLS.
         if (!url.isSecure() && !address.clientNames().isEmpty()) {
             return null;
         }
         if (address.port() != 0) {
             return text(url, url.host(), address.port());
         }
+        // On the member's own port, only a name from the TLS handshake can lead to the keyspace.
         if (!url.isSecure()) {
             return null;
         }
@@ -48,6 +55,10 @@ final class ClientUrls {
     }
 
     private static String text(ListenUrl url, String host, int port) {
-        return url.scheme() + "://" + new ListenUrl(url.scheme(), host, port, "", null).address();
+        // The temporary ListenUrl only formats the host and port.
+        return url.scheme()
+                + "://"
+                + new ListenUrl(url.scheme(), host, port, /* text= */ "", /* plain= */ null)
+                        .address();
     }
 }

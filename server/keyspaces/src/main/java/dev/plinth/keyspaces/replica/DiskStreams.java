@@ -8,7 +8,10 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 
-/** Streams over a {@link DiskFile} from its beginning. They do not close it. */
+/**
+ * Creates streams that read or write a {@link DiskFile} from its beginning. Each takes a buffer
+ * from the given arena. Closing a stream does not close the file.
+ */
 final class DiskStreams {
     private static final int BUFFER_BYTES = 256 << 10;
 

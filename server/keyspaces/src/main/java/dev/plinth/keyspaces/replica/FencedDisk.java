@@ -34,8 +34,8 @@ final class FencedDisk extends ForwardingDisk implements AutoCloseable {
     }
 
     /**
-     * Fences the disk, and closes the files that a failed part has left open, since their locks
-     * would stop the next start.
+     * Fences the disk, and closes the files that a failed part of the replica has left open, since
+     * their locks would stop the next start.
      */
     @Override
     public void close() throws IOException {
@@ -63,6 +63,7 @@ final class FencedDisk extends ForwardingDisk implements AutoCloseable {
 
     @Override
     public DiskFile open(Path path, int mode, OpenFlag... flags) throws IOException {
+        // Any flag other than these two may change the file.
         if (Arrays.stream(flags)
                 .anyMatch(flag -> flag != OpenFlag.READ && flag != OpenFlag.DIRECT)) {
             beforeChange(path);

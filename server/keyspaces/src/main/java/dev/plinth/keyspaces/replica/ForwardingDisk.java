@@ -17,10 +17,13 @@ abstract class ForwardingDisk implements Disk {
         this.disk = disk;
     }
 
-    /** Runs before each change to a directory, and may forbid it. */
+    /**
+     * Runs before each call that changes or syncs a directory, except {@link #open}. It does
+     * nothing by default. A subclass throws here to forbid the change.
+     */
     void beforeChange(Path path) throws IOException {}
 
-    private Disk changing(Path path) throws IOException {
+    private Disk diskForChange(Path path) throws IOException {
         beforeChange(path);
         return disk;
     }
@@ -32,12 +35,12 @@ abstract class ForwardingDisk implements Disk {
 
     @Override
     public void createDirectory(Path path, int mode) throws IOException {
-        changing(path).createDirectory(path, mode);
+        diskForChange(path).createDirectory(path, mode);
     }
 
     @Override
     public void syncDirectory(Path path) throws IOException {
-        changing(path).syncDirectory(path);
+        diskForChange(path).syncDirectory(path);
     }
 
     @Override
@@ -47,17 +50,17 @@ abstract class ForwardingDisk implements Disk {
 
     @Override
     public void rename(Path source, Path target) throws IOException {
-        changing(source).rename(source, target);
+        diskForChange(source).rename(source, target);
     }
 
     @Override
     public void unlink(Path path) throws IOException {
-        changing(path).unlink(path);
+        diskForChange(path).unlink(path);
     }
 
     @Override
     public void removeDirectory(Path path) throws IOException {
-        changing(path).removeDirectory(path);
+        diskForChange(path).removeDirectory(path);
     }
 
     @Override

@@ -10,7 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Passes all calls on to another file. */
+/** Passes calls on to another file. */
 abstract class ForwardingFile implements DiskFile {
     private final DiskFile file;
 
@@ -18,10 +18,13 @@ abstract class ForwardingFile implements DiskFile {
         this.file = file;
     }
 
-    /** Runs before each change to the file, and may forbid it. */
+    /**
+     * Runs before each call that changes or syncs the file. It does nothing by default. A subclass
+     * throws here to forbid the change.
+     */
     void beforeChange() throws IOException {}
 
-    private DiskFile changing() throws IOException {
+    private DiskFile fileForChange() throws IOException {
         beforeChange();
         return file;
     }
@@ -38,53 +41,53 @@ abstract class ForwardingFile implements DiskFile {
 
     @Override
     public void pwrite(MemorySegment source, long position) throws IOException {
-        changing().pwrite(source, position);
+        fileForChange().pwrite(source, position);
     }
 
     @Override
     public void pwritev(List<MemorySegment> sources, long position) throws IOException {
-        changing().pwritev(sources, position);
+        fileForChange().pwritev(sources, position);
     }
 
     @Override
     public void pwriteDsync(MemorySegment source, long offset, long length, long position)
             throws IOException {
-        changing().pwriteDsync(source, offset, length, position);
+        fileForChange().pwriteDsync(source, offset, length, position);
     }
 
     @Override
     public void startWriteback(long position, long length) throws IOException {
-        changing().startWriteback(position, length);
+        fileForChange().startWriteback(position, length);
     }
 
     @Override
     public void awaitWriteback(long position, long length) throws IOException {
-        changing().awaitWriteback(position, length);
+        fileForChange().awaitWriteback(position, length);
     }
 
     @Override
     public void fdatasync() throws IOException {
-        changing().fdatasync();
+        fileForChange().fdatasync();
     }
 
     @Override
     public void fsync() throws IOException {
-        changing().fsync();
+        fileForChange().fsync();
     }
 
     @Override
     public void fallocate(AllocateMode mode, long position, long length) throws IOException {
-        changing().fallocate(mode, position, length);
+        fileForChange().fallocate(mode, position, length);
     }
 
     @Override
     public boolean writeZeroes(long position, long length) throws IOException {
-        return changing().writeZeroes(position, length);
+        return fileForChange().writeZeroes(position, length);
     }
 
     @Override
     public void ftruncate(long size) throws IOException {
-        changing().ftruncate(size);
+        fileForChange().ftruncate(size);
     }
 
     @Override

@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The agent that publishes a replica's name and client URLs in its group. While the replica leads,
- * it also gives the group the main store's cluster version. It compares what is with what should
- * be, so a restart that changes nothing writes nothing. It has no timer unless a step has failed;
- * events must wake it.
+ * it also gives the group the main store's cluster version. It proposes only the settings that
+ * differ from those in the group, so a restart that changes nothing writes nothing. It has no timer
+ * unless a step has failed; events must wake it.
  */
 final class GroupSettings implements Agent {
     private static final long PAUSE_NANOS_MIN = 50_000_000L;
@@ -34,32 +34,43 @@ final class GroupSettings implements Agent {
     private final InternalProposer proposals;
     private final String name;
     private final Supplier<@Nullable CompatVersion> mainVersion;
-    private final Runnable announced;
+    private final Runnable onAnnounced;
     private final Clock clock;
     private final Log log;
 
     private volatile Runnable waker = () -> {};
     private volatile List<String> clientUrls = List.of();
-    private volatile boolean isUpToDate;
+    private volatile boolean hasCaughtUp;
     private boolean isAnnounced;
+
+    /** The proposal or read barrier that is under way; null if there is none. */
     private @Nullable CompletableFuture<Void> step;
+
+    /**
+     * The length of the pause after a failed step, which ends at {@code resumeNanos}; 0 if there is
+     * no pause.
+     */
     private long pauseNanos;
+
     private long resumeNanos;
 
     /**
-     * @param mainVersion null while the main store has none
-     * @param announced runs once, when the group knows the replica and it has caught up
+     * Creates the agent of one replica.
+     *
+     * @param mainVersion returns the main store's cluster version, or null while it has none
+     * @param onAnnounced runs once, when the replica has caught up and the group has its name and
+     *     URLs, or when it cannot write because it is damaged
      */
     GroupSettings(
             LocalMember member,
             MemberContext around,
             Supplier<@Nullable CompatVersion> mainVersion,
-            Runnable announced) {
+            Runnable onAnnounced) {
         this.member = member;
         this.proposals = new InternalProposer(member);
         this.name = AuthNames.readable(around.config().identity().name());
         this.mainVersion = mainVersion;
-        this.announced = announced;
+        this.onAnnounced = onAnnounced;
         this.clock = around.clock();
         this.log = around.log();
         this.resumeNanos = clock.monotonicNanos();
@@ -69,7 +80,7 @@ final class GroupSettings implements Agent {
         waker = newWaker;
     }
 
-    /** Any thread. */
+    /** Sets the client URLs that the agent is to publish. Any thread. */
     void publish(List<String> urls) {
         clientUrls = urls;
         wake();
@@ -88,14 +99,16 @@ final class GroupSettings implements Agent {
     @Override
     public int doWork() {
         ClusterMember self = self();
-        // A replica that cannot write can still serve reads.
+        // A damaged replica cannot publish anything, but counts as announced because it can still
+        // serve reads.
         if (!isAnnounced
-                && ((isUpToDate && self != null && isPublished(self)) || member.damage() != null)) {
+                && ((hasCaughtUp && self != null && isPublished(self))
+                        || member.damage() != null)) {
             isAnnounced = true;
-            announced.run();
+            onAnnounced.run();
         }
         if (step != null) {
-            return step.isDone() ? ended(step) : 0;
+            return step.isDone() ? endStep(step) : 0;
         }
         if (member.leaderId() == 0 || member.damage() != null) {
             pauseNanos = 0;
@@ -104,7 +117,7 @@ final class GroupSettings implements Agent {
         if (pauseNanos > 0 && clock.monotonicNanos() - resumeNanos < 0) {
             return 0;
         }
-        CompletionStage<Void> next = next();
+        CompletionStage<Void> next = startNextStep();
         if (next == null) {
             pauseNanos = 0;
             return 0;
@@ -121,7 +134,7 @@ final class GroupSettings implements Agent {
                 : Long.MAX_VALUE;
     }
 
-    private int ended(CompletableFuture<Void> done) {
+    private int endStep(CompletableFuture<Void> done) {
         step = null;
         if (done.isCompletedExceptionally()) {
             pauseNanos = Math.clamp(2 * pauseNanos, PAUSE_NANOS_MIN, PAUSE_NANOS_MAX);
@@ -138,14 +151,20 @@ final class GroupSettings implements Agent {
         return 1;
     }
 
-    private @Nullable CompletionStage<Void> next() {
+    /**
+     * Starts the first step that is still needed: catching up, publishing the name and URLs, or
+     * setting the version. Returns null if there is nothing to do now.
+     */
+    private @Nullable CompletionStage<Void> startNextStep() {
         ClusterMember self = self();
         if (self == null) {
-            // Raft ignores the response of a leader that it does not know as a member yet.
+            // Wait until the replica's member list contains the replica itself. Before that, a read
+            // barrier may be in vain, because raft ignores the response of a leader that it does
+            // not know as a member.
             return null;
         }
-        if (!isUpToDate) {
-            return proposals.afterBarrier().thenRun(() -> isUpToDate = true);
+        if (!hasCaughtUp) {
+            return proposals.afterBarrier().thenRun(() -> hasCaughtUp = true);
         }
         if (!isPublished(self)) {
             return proposals.executed(

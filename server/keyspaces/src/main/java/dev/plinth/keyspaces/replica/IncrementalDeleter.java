@@ -25,12 +25,13 @@ import org.jspecify.annotations.Nullable;
  * Frees the large files of keyspaces in small steps. A file system that discards freed blocks stops
  * all writes for a millisecond per megabyte, also those of the other keyspaces.
  *
- * <p>A file loses its name as usual, but a descriptor here keeps its blocks. It shrinks only while
- * that is {@linkplain DiskFile#isLastReference the last reference}, so nobody can notice. Closing
- * the descriptor leaves the rest to the kernel. This class does that after any error and when space
- * is short. It also happens when the process ends, so a start finds nothing to clear up.
+ * <p>A file loses its name as usual, but this class holds an open descriptor, which keeps its
+ * blocks allocated. It truncates the file step by step, but only while that descriptor is
+ * {@linkplain DiskFile#isLastReference the last reference}, so nobody can notice. Closing the
+ * descriptor leaves the rest to the kernel. This class does that after any error and when space is
+ * short. It also happens when the process ends, so a start finds nothing to clear up.
  *
- * <p>Any thread. It has no turns while it is empty.
+ * <p>Any thread may call it. The agent has no turns while it holds no file.
  */
 public final class IncrementalDeleter implements Agent, AutoCloseable {
     static final long STEP_BYTES = 512 << 10;
@@ -46,14 +47,14 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
 
     // With less free space than a fifth of the disk, and at most 4 GiB, files are freed at once.
     // That margin is twice the reserve below which keyspaces refuse puts.
-    private static final int MARGIN_PARTS = 5;
+    private static final int MARGIN_DIVISOR = 5;
     private static final long MARGIN_BYTES_MAX = 4L << 30;
 
     /**
-     * There are no pauses while the files take more than the free space beyond the margin, divided
-     * by this.
+     * The steps follow each other without a pause while the held files are larger than a quarter of
+     * the free space beyond the margin.
      */
-    private static final int BACKLOG_PARTS = 4;
+    private static final int BACKLOG_DIVISOR = 4;
 
     /** Unlinks a file, or renames another file over it. */
     interface Removal {
@@ -63,43 +64,49 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     /**
      * A file without a name, whose blocks have yet to be freed.
      *
-     * @param isCut whether it has been truncated, so that its removal is durable
+     * @param sinceNanos when it lost its name
+     * @param isTruncated whether a step has truncated it, and so has already made its removal
+     *     durable
      */
-    private record Item(DiskFile file, long bytes, long sinceNanos, boolean isCut) {}
+    private record Item(DiskFile file, long bytes, long sinceNanos, boolean isTruncated) {}
 
     private final Disk disk;
     private final List<Path> folders;
     private final Clock clock;
-    private final Function<IncrementalDeleter, Runnable> start;
+    private final Function<IncrementalDeleter, Runnable> startAgent;
     private final RunningParts parts;
 
-    // Guarded by this. The file that is having its step is not among them.
+    // Guarded by this. The file that a turn is working on is not in the queue.
     private final Deque<Item> items = new ArrayDeque<>();
     private @Nullable Runnable wake;
     private boolean isClosed;
 
-    /** Only for the turns. */
+    /** When the next step is due. Only the agent's turns use this field. */
     private long dueNanos;
 
     /**
-     * @param folders one on each file system whose space matters; they need not exist
-     * @param start begins the turns, when the first file comes. Returns what arranges a turn
-     * @param parts ends the turns
+     * Creates a deleter whose agent does not run yet.
+     *
+     * @param folders a folder on each file system whose free space matters; they need not exist
+     * @param startAgent starts the agent when the first file arrives, and returns the action that
+     *     wakes it
+     * @param parts stops the agent when it is closed
      */
     IncrementalDeleter(
             Disk disk,
             List<Path> folders,
             Clock clock,
-            Function<IncrementalDeleter, Runnable> start,
+            Function<IncrementalDeleter, Runnable> startAgent,
             RunningParts parts) {
         this.disk = disk;
         this.folders = folders;
         this.clock = clock;
-        this.start = start;
+        this.startAgent = startAgent;
         this.parts = parts;
         this.dueNanos = clock.monotonicNanos();
     }
 
+    /** Creates a deleter whose agent runs on the replicas' shared threads. */
     static IncrementalDeleter on(
             ReplicaThreads threads, Disk disk, List<Path> folders, Clock clock, Log log) {
         RunningParts parts = new RunningParts(log);
@@ -148,8 +155,13 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
             if (!status.isRegular() || status.allocatedBytes() <= STEP_BYTES || roomBytes() <= 0) {
                 return null;
             }
-            DiskFile file = disk.open(path, 0, OpenFlag.WRITE);
-            Item item = new Item(file, status.sizeBytes(), clock.monotonicNanos(), false);
+            DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.WRITE);
+            Item item =
+                    new Item(
+                            file,
+                            status.sizeBytes(),
+                            clock.monotonicNanos(),
+                            /* isTruncated= */ false);
             if (canShrinkLater(file)) {
                 return item;
             }
@@ -179,7 +191,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
             return false;
         }
         if (wake == null) {
-            wake = start.apply(this);
+            wake = startAgent.apply(this);
         }
         items.addLast(item);
         wake.run();
@@ -193,7 +205,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
             for (Path folder : folders) {
                 if (disk.exists(folder)) {
                     FileSystemStatus status = disk.fileSystem(folder);
-                    long margin = Math.min(status.totalBytes() / MARGIN_PARTS, MARGIN_BYTES_MAX);
+                    long margin = Math.min(status.totalBytes() / MARGIN_DIVISOR, MARGIN_BYTES_MAX);
                     room = Math.min(room, status.availableBytes() - margin);
                 }
             }
@@ -220,7 +232,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
         }
         Item item = poll();
         boolean hasFreed = item != null && step(item);
-        boolean isUrgent = hasFreed && backlogBytes() > room / BACKLOG_PARTS;
+        boolean isUrgent = hasFreed && backlogBytes() > room / BACKLOG_DIVISOR;
         dueNanos = clock.monotonicNanos() + (isUrgent ? 0 : PAUSE_NANOS);
         return isUrgent ? 1 : 0;
     }
@@ -239,11 +251,11 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
             }
             long rest = file.size() - STEP_BYTES;
             if (rest > 0) {
-                if (!item.isCut()) {
+                if (!item.isTruncated()) {
                     makeRemovalDurable(file.path());
                 }
                 file.ftruncate(rest);
-                putLast(new Item(file, rest, item.sinceNanos(), true));
+                putLast(new Item(file, rest, item.sinceNanos(), /* isTruncated= */ true));
                 isKept = true;
             }
             return true;
@@ -257,8 +269,8 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
     }
 
     /**
-     * Syncs the folder that had the file. Otherwise, a loss of power could bring back the name with
-     * a part of the file.
+     * Syncs the folder that had the file, or its nearest ancestor that still exists. Otherwise, a
+     * loss of power could bring back the name with a part of the file.
      */
     private void makeRemovalDurable(Path name) throws IOException {
         Path folder = name.toAbsolutePath();
@@ -303,7 +315,7 @@ public final class IncrementalDeleter implements Agent, AutoCloseable {
         }
     }
 
-    /** Frees the rest at once, like all files that come later. */
+    /** Frees all held files at once. Files that are removed later are freed at once too. */
     @Override
     public void close() {
         refuseMore();

@@ -7,15 +7,18 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A disk that leaves the files which it deletes or replaces to an {@link IncrementalDeleter}. Any
- * thread.
+ * A disk that passes the files which it deletes or replaces to an {@link IncrementalDeleter}. That
+ * frees their blocks in small steps, because freeing a large file at once can stall all writes to
+ * the disk. Any thread.
  */
 public final class IncrementalDeletionDisk extends ForwardingDisk {
     private final Supplier<@Nullable IncrementalDeleter> deleter;
 
     /**
-     * @param deleter returns null while no keyspaces run. Files are then freed at once, since the
-     *     pause of the disk disturbs no keyspace
+     * Wraps a disk.
+     *
+     * @param deleter returns null while no keyspaces run. Files are then freed at once, since a
+     *     stall of the disk disturbs no keyspace
      */
     public IncrementalDeletionDisk(Disk disk, Supplier<@Nullable IncrementalDeleter> deleter) {
         super(disk);

@@ -35,13 +35,17 @@ import java.util.TreeMap;
 /**
  * Writes the database and the log with which a replica begins.
  *
+ * @param owner the replica's ID and the keyspace's cluster ID
  * @param version the group's first cluster version
  */
 record InitialFiles(
         Disk disk, Clock clock, WalOptions wal, WalMetadata owner, CompatVersion version) {
     private static final long TRANSACTION_BYTES = 16 << 20;
 
-    /** The file grows in small steps, because some disks stall while they free its blocks. */
+    /**
+     * The options of a new database. Its file grows in small steps and so stays small, because some
+     * disks stall when the blocks of a large file are freed.
+     */
     private static final Options OPTIONS =
             Options.etcd()
                     .withInitialMapBytes(256 << 10)
@@ -53,14 +57,18 @@ record InitialFiles(
         RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, view(List.of()), version, wal);
     }
 
-    /** Writes the files of the first replica of an empty keyspace. */
+    /**
+     * Writes the files of the first replica of an empty keyspace. That replica, the founder, is the
+     * only member of the group.
+     */
     void empty(DataDir dir, ClusterMember founder) throws IOException {
         ClusterView founders = view(List.of(founder));
         try (Database database = Database.open(disk, dir.database(), OPTIONS)) {
             database.update(change -> {
                 RestoredDatabase.keepOnlyContent(change, version.clusterVersion());
-                // The log's two entries count as applied, so that the founder leads at once.
-                RestoredDatabase.setMembers(change, founders, 2);
+                // The log's two entries add the founder and set the version. They count as applied,
+                // so that the founder leads at once.
+                RestoredDatabase.setMembers(change, founders, /* appliedIndex= */ 2);
             });
         }
         RestoredMember.writeEmpty(disk, clock, dir.wal(), owner, founders, version, wal);
@@ -77,16 +85,17 @@ record InitialFiles(
             throws IOException, StartException {
         ClusterView founders = view(List.of(founder));
         Path copy = dir.snap().resolve("db.tmp");
-        copyChecked(throttled, snapshot, copy);
+        copyVerifyingChecksum(throttled, snapshot, copy);
         try {
             try (Database database = Database.open(disk, copy, OPTIONS)) {
                 try (ReadTransaction read = database.beginRead()) {
                     check.run(read);
                 }
                 database.update(change -> {
-                    requireKnown(change);
+                    requireEtcdDatabaseOfKnownVersion(change);
                     RestoredDatabase.keepOnlyContent(change, version.clusterVersion());
-                    RestoredDatabase.setMembers(change, founders, 1);
+                    // The log's only entry adds the founder.
+                    RestoredDatabase.setMembers(change, founders, /* appliedIndex= */ 1);
                 });
             }
             // Compaction drops the free pages. They may still have data of the source cluster,
@@ -101,7 +110,7 @@ record InitialFiles(
         RestoredMember.write(disk, clock, dir.snap(), dir.wal(), owner, founders, version, wal);
     }
 
-    private static void requireKnown(WriteTransaction change) {
+    private static void requireEtcdDatabaseOfKnownVersion(WriteTransaction change) {
         if (change.root().bucket(SchemaBucket.KEY.nameBytes()) == null) {
             throw new IllegalArgumentException("it is not a database of etcd");
         }
@@ -115,10 +124,10 @@ record InitialFiles(
         }
     }
 
-    private static void copyChecked(Disk disk, Path snapshot, Path copy)
+    private static void copyVerifyingChecksum(Disk disk, Path snapshot, Path copy)
             throws IOException, StartException {
         SavedSnapshot copied;
-        try (DiskFile source = disk.open(snapshot, 0, OpenFlag.READ);
+        try (DiskFile source = disk.open(snapshot, /* mode= */ 0, OpenFlag.READ);
                 DiskFile target =
                         disk.open(copy, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE);
                 Arena arena = Arena.ofConfined()) {
@@ -126,7 +135,7 @@ record InitialFiles(
                     SavedSnapshot.copy(
                             DiskStreams.reading(source, arena),
                             DiskStreams.writing(target, arena),
-                            _ -> {});
+                            /* progress= */ _ -> {});
         }
         byte[] expected = copied.expected();
         if (expected == null) {
@@ -145,6 +154,7 @@ record InitialFiles(
     private static ClusterView view(List<ClusterMember> members) {
         NavigableMap<Long, ClusterMember> byId = new TreeMap<>(Long::compareUnsigned);
         members.forEach(member -> byId.put(member.id(), member));
-        return new ClusterView(byId, Set.of(), null, null);
+        return new ClusterView(
+                byId, /* removed= */ Set.of(), /* version= */ null, /* downgradeTarget= */ null);
     }
 }

@@ -55,6 +55,10 @@ import org.jspecify.annotations.Nullable;
  * replicas, and keeps track of those that run.
  */
 public final class MemberReplicas implements Replicas, AutoCloseable {
+    /**
+     * The options with which {@link #checkFiles} opens a database: it only reads, and does not wait
+     * for a lock.
+     */
     private static final Options ONLY_META_PAGES =
             Options.etcd()
                     .withReadOnly(true)
@@ -63,24 +67,31 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                     .withLockTimeout(Duration.ZERO);
 
     private final ReplicaContext shared;
+
+    /** The main store's context, but with a disk that deletes large files in steps. */
     private final MemberContext main;
+
     private final IncrementalDeleter deleter;
     private final Runnable stopThreads;
     private final ReplicaFolders folders;
     private final WarningLimit warnings;
+
+    /** Limits how many slow calls all replicas together log. */
     private final SlowCalls.SharedLimit slowCalls = new SlowCalls.SharedLimit();
+
     private final SharedWatchdog watchdog;
 
     /** The keyspaces whose files a replica has open, or that a method is changing. */
     private final Set<Long> inUse = ConcurrentHashMap.newKeySet();
 
     private final Map<Long, RunningReplica> running = new ConcurrentHashMap<>();
-    private volatile @Nullable CompatVersion version;
+    private volatile @Nullable CompatVersion lastMainVersion;
 
     /**
-     * Creates the replicas' host for a server. It starts no thread before a replica needs one.
+     * Creates the instance for a real member, with threads that its replicas share. It starts no
+     * thread before a replica needs one.
      *
-     * @param member its services must exist
+     * @param member the main store, whose services must exist already
      */
     public static MemberReplicas of(
             RunningMember member, ReplicaNetwork network, KeyspaceEngines engines)
@@ -110,8 +121,8 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     }
 
     /**
-     * Creates the replicas' host. If the member was started with {@code --force-new-cluster}, this
-     * marks each existing replica to become its group's only member too.
+     * Creates an instance in which no replica runs yet. If the member was started with {@code
+     * --force-new-cluster}, this marks each existing replica to become its group's only member too.
      *
      * @param stopThreads runs when this is closed
      */
@@ -135,7 +146,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         this.warnings = new WarningLimit(main.clock(), main.log());
         this.watchdog =
                 new SharedWatchdog(main.clock(), main.config().raft().requestTimeoutNanos());
-        this.version = shared.version();
+        this.lastMainVersion = shared.version();
         if (main.config().cluster().forceNewCluster()) {
             try {
                 folders.markAllForced();
@@ -156,11 +167,14 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         return deleter;
     }
 
-    /** Call this when the main store's cluster version may have changed. One thread. */
+    /**
+     * Passes a new cluster version of the main store on to the replicas. Call this when it may have
+     * changed, from one thread at a time.
+     */
     public void mainChanged() {
         CompatVersion now = shared.version();
-        if (now != version) {
-            version = now;
+        if (now != lastMainVersion) {
+            lastMainVersion = now;
             running.values().forEach(RunningReplica::mainVersionChanged);
         }
     }
@@ -168,7 +182,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
     @Override
     public void found(Keyspace keyspace, long replicaId, @Nullable Path snapshot)
             throws StartException {
-        InitialFiles files = firstFiles(keyspace, replicaId);
+        InitialFiles files = initialFiles(keyspace, replicaId);
         ClusterMember founder =
                 new ClusterMember(
                         replicaId,
@@ -178,7 +192,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 keyspace.address(),
                                 main.config().cluster().advertiseClient(),
                                 main.config().listeners().client()),
-                        false);
+                        /* isLearner= */ false);
         create(
                 keyspace,
                 replicaId,
@@ -214,10 +228,10 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
 
     @Override
     public void prepare(Keyspace keyspace, long replicaId) throws StartException {
-        create(keyspace, replicaId, firstFiles(keyspace, replicaId)::joining);
+        create(keyspace, replicaId, initialFiles(keyspace, replicaId)::joining);
     }
 
-    private InitialFiles firstFiles(Keyspace keyspace, long replicaId) {
+    private InitialFiles initialFiles(Keyspace keyspace, long replicaId) {
         return new InitialFiles(
                 main.disk(),
                 main.clock(),
@@ -228,7 +242,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
 
     private void create(Keyspace keyspace, long replicaId, ReplicaFolders.Content content)
             throws StartException {
-        take(keyspace);
+        markInUse(keyspace);
         try {
             folders.create(keyspace, replicaId, content);
         } catch (IOException | DatabaseException e) {
@@ -240,7 +254,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         }
     }
 
-    private void take(Keyspace keyspace) throws StartException {
+    private void markInUse(Keyspace keyspace) throws StartException {
         if (!inUse.add(keyspace.clusterId())) {
             throw new StartException(directory(keyspace) + " is in use");
         }
@@ -295,7 +309,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         }
         ReplicaLifecycle life = new ReplicaLifecycle(keyspace.name(), main, warnings, onChange);
         RunningParts parts = new RunningParts(life.log());
-        take(keyspace);
+        markInUse(keyspace);
         parts.onClose(
                 "directory",
                 () -> {
@@ -331,23 +345,25 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         Path separateLog = folders.separateLog(keyspace, id);
         DataDir dir = new DataDir(life.disk(), data, separateLog, life.log());
         requireLogAndSnap(life.disk(), dir);
-        // Sync only these directories, because most of a start waits for syncs. Opening the log
+        // Make the directories' entries durable, but only in these directories, because a start
+        // spends most of its time in syncs. Opening the log
         // syncs its own directory and that directory's parent.
         LostPages.restoreNames(life.disk(), dir.snap());
         if (separateLog != null) {
             LostPages.restoreNames(life.disk(), dir.member());
         }
-        ServerConfig.Identity place =
+        ServerConfig.Identity identity =
                 new ServerConfig.Identity(
                         main.config().identity().name(),
                         data,
                         separateLog,
-                        false,
+                        /* wasDataDirDefaulted= */ false,
                         keyspace.clusterId());
         boolean isMarked = folders.isMarkedForced(keyspace);
-        // A replica that has never heard from its group must not become an empty keyspace.
+        // The mark of --force-new-cluster makes the replica its group's only member. But a replica
+        // that has never heard from its group must not become an empty keyspace.
         boolean isForced = isMarked && hasEntries(dir);
-        ServerConfig config = main.config().forKeyspace(place, keyspace.quotaBytes(), isForced);
+        ServerConfig config = main.config().forKeyspace(identity, keyspace.quotaBytes(), isForced);
         MemberContext context =
                 new MemberContext(
                         config, dir, life.disk(), main.clock(), new Metrics(), life.log());
@@ -359,7 +375,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 context.clock(),
                                 new LogMetrics(context.metrics()),
                                 context.log())
-                        .open(dir, null, parts);
+                        .open(dir, /* plan= */ null, parts);
         WalMetadata owner = engine.found().metadata();
         if (!owner.equals(new WalMetadata(id, keyspace.clusterId()))) {
             throw new DamageException(
@@ -377,12 +393,18 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                     ? "made this replica the only member of its group"
                                     : "this replica has no data, so it cannot go on without the other members");
         }
+        // join gives the replica its share of the memory and the disk.
         KeyspacePolicy policy =
                 new KeyspacePolicy(keyspace.clusterId(), shared.engines().join(engine, dir, parts));
         return new RunningReplica(shared, watchdog, keyspace, context, policy, engine, life, parts);
     }
 
+    /**
+     * Whether the replica's log has a snapshot or any entry. This opens the log and closes it
+     * again.
+     */
     private boolean hasEntries(DataDir dir) throws IOException, StartException {
+        // Log the info lines at debug level, because the log is opened again right afterwards.
         Log quiet = main.log().scoped("data-dir", dir.root().toString(), LogLevel.INFO::equals);
         OpenedLog found =
                 new WalFiles(
@@ -394,7 +416,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
                                 shared.engines().options().wal(),
                                 WalObserver.NONE,
                                 quiet)
-                        .open(0);
+                        .open(/* requiredIndex= */ 0);
         found.log().close();
         return found.snapshotIndex() > 0 || !found.entries().isEmpty();
     }
@@ -411,7 +433,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
 
     @Override
     public void setAside(long clusterId) throws IOException {
-        takeClosed(clusterId);
+        markInUseById(clusterId);
         try {
             folders.setAside(clusterId);
         } finally {
@@ -421,7 +443,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
 
     @Override
     public void delete(long clusterId) throws IOException {
-        takeClosed(clusterId);
+        markInUseById(clusterId);
         try {
             folders.delete(clusterId);
         } finally {
@@ -429,7 +451,7 @@ public final class MemberReplicas implements Replicas, AutoCloseable {
         }
     }
 
-    private void takeClosed(long clusterId) throws IOException {
+    private void markInUseById(long clusterId) throws IOException {
         if (!inUse.add(clusterId)) {
             throw new IOException(
                     "the files of keyspace " + MemberIds.text(clusterId) + " are in use");

@@ -8,17 +8,22 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 
-/** Chooses those of a member's listen URLs on whose hosts a keyspace's own port opens. */
+/**
+ * Chooses the hosts on which a keyspace's own port listens, from the URLs on which the member
+ * listens for clients.
+ */
 public final class PortHosts {
     private PortHosts() {}
 
     /**
-     * Returns one URL for each host. URLs that differ only in their ports would need the same
-     * socket on the keyspace's port. The URL with TLS wins, so that no keyspace is easier to reach
-     * than the operator meant.
+     * Returns one URL for each host, because URLs with overlapping hosts would need the same socket
+     * on the keyspace's port. A URL with TLS wins, so that no keyspace is easier to reach than the
+     * operator meant.
      */
     public static List<ListenUrl> of(List<ListenUrl> urls) {
         List<ListenUrl> chosen = new ArrayList<>();
+        // False sorts first. So prefer TLS, then a listener that serves only TLS, then the wildcard
+        // address.
         urls.stream()
                 .filter(url -> !url.isUnix())
                 .sorted(
@@ -50,7 +55,10 @@ public final class PortHosts {
         return one.equals(other) || one.isAnyLocalAddress() || other.isAnyLocalAddress();
     }
 
-    /** The host of a URL to listen on is empty, an IP address or {@code localhost}. */
+    /**
+     * Returns the address on which a URL listens. Its host is empty (all addresses), an IP address
+     * or {@code localhost}.
+     */
     private static InetAddress address(ListenUrl url) {
         return Objects.requireNonNullElse(
                 NetUtil.createInetAddressFromIpAddressString(

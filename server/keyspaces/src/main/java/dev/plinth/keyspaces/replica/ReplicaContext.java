@@ -16,13 +16,17 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all replicas of a member share. None of it has to have sockets or threads.
+ * The objects that all replicas of a member share. They may be simulated, without real sockets or
+ * threads.
  *
  * @param main the member's own settings, directories, disk, clock and log
  * @param members the main store's members and version
- * @param extensions are asked for each replica, with its settings, which turn off the backup and
- *     the steward. The agents of their extensions run on the shared threads
- * @param features makes what the member's own extensions add to a replica
+ * @param extensions the providers that may create an extension for each replica. They get the
+ *     replica's settings, in which the backup and the steward are off. The extensions' agents run
+ *     on the shared threads
+ * @param fairness schedules the calls of all stores; null if the replicas' calls are not scheduled
+ * @param features creates the extension through which the member's own extensions, such as its
+ *     backup, cover a replica; it returns null if there is none
  */
 public record ReplicaContext(
         MemberContext main,
@@ -34,7 +38,7 @@ public record ReplicaContext(
         List<ExtensionProvider> extensions,
         @Nullable Fairness fairness,
         Function<KeyspaceHost, @Nullable MemberExtension> features) {
-    /** For replicas without backup, audit log and steward. */
+    /** Creates a context for replicas without backup, audit log and steward. */
     public ReplicaContext(
             MemberContext main,
             Supplier<ClusterView> members,
@@ -47,7 +51,10 @@ public record ReplicaContext(
         this(main, members, network, threads, engines, random, extensions, fairness, _ -> null);
     }
 
-    /** For replicas whose calls are not scheduled. */
+    /**
+     * Creates a context for replicas without backup, audit log and steward, whose calls are not
+     * scheduled.
+     */
     public ReplicaContext(
             MemberContext main,
             Supplier<ClusterView> members,
@@ -56,7 +63,7 @@ public record ReplicaContext(
             ReplicaEngines engines,
             SecureRandom random,
             List<ExtensionProvider> extensions) {
-        this(main, members, network, threads, engines, random, extensions, null);
+        this(main, members, network, threads, engines, random, extensions, /* fairness= */ null);
     }
 
     /** The main store's cluster version; null until its members have agreed on one. */

@@ -25,7 +25,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Creates, finds, sets aside and deletes the folders of a member's replicas. IDs are hexadecimal.
+ * Creates, finds, sets aside and deletes the folders of a member's replicas. In the names below,
+ * NAME is the keyspace's name, CLUSTER its cluster ID, and ID the replica's ID. Both IDs are
+ * hexadecimal.
  *
  * <pre>
  *  DATA-DIR/keyspaces/
@@ -38,8 +40,9 @@ import org.jspecify.annotations.Nullable;
  *    NAME.CLUSTER.ID/             with --wal-dir, in place of member/wal
  * </pre>
  *
- * <p>One rename of the data directory decides whether a replica exists. Its log may be on another
- * disk, so that never moves: it is made before the rename, and deleted after it.
+ * <p>One rename of the data directory decides whether a replica exists. A separate log may be on
+ * another disk, so it is never renamed: it is made before the replica appears, and deleted after
+ * the replica has disappeared.
  */
 final class ReplicaFolders {
     private static final String FOLDER = "keyspaces";
@@ -48,6 +51,11 @@ final class ReplicaFolders {
     private static final String ID_PREFIX = "replica-";
     private static final String FORCE_MARK = "force-new-cluster";
     private static final Pattern ID_FILE = Pattern.compile(ID_PREFIX + "[0-9a-f]{1,16}");
+
+    /**
+     * Matches a folder's name. The groups are NAME.CLUSTER, CLUSTER, and the suffix, which may be
+     * empty.
+     */
     private static final Pattern NAME =
             Pattern.compile("([-a-z0-9]+\\.([0-9a-f]{1,16}))(|\\.aside|\\.tmp|\\.[0-9a-f]{1,16})");
 
@@ -57,7 +65,9 @@ final class ReplicaFolders {
     }
 
     /**
-     * @param base the name without its suffix
+     * A folder with the parts of its name.
+     *
+     * @param base the name without its suffix: NAME.CLUSTER
      */
     private record Folder(Path path, String base, long clusterId, String suffix) {}
 
@@ -66,8 +76,8 @@ final class ReplicaFolders {
     private final Path logs;
     private final boolean hasSeparateLogs;
     private final Log log;
-    private boolean isSwept;
-    private boolean isDurable;
+    private boolean areLeftoversDeleted;
+    private boolean areRenamesDurable;
 
     ReplicaFolders(MemberContext main) {
         this(main.disk(), main.dir(), main.config().identity().walDir() != null, main.log());
@@ -81,7 +91,7 @@ final class ReplicaFolders {
         this.log = log;
     }
 
-    /** The folders below which all files of replicas are. */
+    /** Returns the two folders that contain all files of replicas. */
     static List<Path> parents(DataDir main) {
         return List.of(main.root().resolve(FOLDER), main.wal().resolve(FOLDER));
     }
@@ -94,19 +104,19 @@ final class ReplicaFolders {
         return root.resolve(name);
     }
 
-    /** Where the log is; null if it is in the data directory. */
+    /** Returns the folder of a replica's log; null if the log is in its data directory. */
     @Nullable Path separateLog(Keyspace keyspace, long replicaId) throws IOException {
         Path data = directory(keyspace);
-        // The files decide and not --wal-dir, because an operator may have moved the member's log
-        // since this one was made.
-        return disk.exists(member(data).resolve("wal")) ? null : logOf(name(data), replicaId);
+        // Look at the files and not at --wal-dir, because an operator may have changed that flag
+        // since the replica was made.
+        return disk.exists(memberDir(data).resolve("wal")) ? null : logOf(name(data), replicaId);
     }
 
     private Path logOf(String base, long replicaId) {
         return logs.resolve(base + "." + MemberIds.text(replicaId));
     }
 
-    private static Path member(Path data) {
+    private static Path memberDir(Path data) {
         return data.resolve("member");
     }
 
@@ -114,8 +124,9 @@ final class ReplicaFolders {
         return String.valueOf(path.getFileName());
     }
 
+    /** Returns the ID of the keyspace's replica; empty if it has no data directory. */
     OptionalLong storedId(Keyspace keyspace) throws IOException, DamageException {
-        settle();
+        syncAndSweep();
         Path data = directory(keyspace);
         if (!disk.exists(data)) {
             return OptionalLong.empty();
@@ -123,7 +134,7 @@ final class ReplicaFolders {
         OptionalLong id = idIn(data);
         if (id.isEmpty()) {
             throw new DamageException(
-                    member(data)
+                    memberDir(data)
                             + " must contain one file "
                             + ID_PREFIX
                             + "ID, which names its replica");
@@ -140,15 +151,19 @@ final class ReplicaFolders {
                 .toList();
     }
 
-    /** Where {@code --wal-dir} has the log of a data directory, which may have been set aside. */
+    /**
+     * Returns the folder below {@code --wal-dir} for the log of a data directory. That directory
+     * may have been set aside.
+     */
     Path separateLog(Path data, long replicaId) {
         Matcher parts = NAME.matcher(name(data));
         return logOf(parts.matches() ? parts.group(1) : name(data), replicaId);
     }
 
+    /** Returns the replica ID in a data directory; empty unless it has exactly one ID file. */
     OptionalLong idIn(Path data) throws IOException {
         List<String> names =
-                namesIn(member(data)).stream().filter(ID_FILE.asMatchPredicate()).toList();
+                namesIn(memberDir(data)).stream().filter(ID_FILE.asMatchPredicate()).toList();
         return names.size() == 1
                 ? OptionalLong.of(MemberIds.parse(names.getFirst().substring(ID_PREFIX.length())))
                 : OptionalLong.empty();
@@ -159,70 +174,78 @@ final class ReplicaFolders {
      * which were set aside.
      */
     Set<Long> stored() throws IOException {
-        settle();
+        syncAndSweep();
         return folders(root).stream()
                 .filter(folder -> folder.suffix().isEmpty() || folder.suffix().equals(ASIDE))
                 .map(Folder::clusterId)
                 .collect(Collectors.toUnmodifiableSet());
     }
 
+    /**
+     * Makes a replica's files in a temporary folder, and then renames that to its data directory.
+     */
     void create(Keyspace keyspace, long replicaId, Content content)
             throws IOException, StartException {
-        settle();
+        syncAndSweep();
         Path data = directory(keyspace);
         if (disk.exists(data)) {
             throw new StartException(data + " already exists");
         }
         String base = name(data);
-        Path making = root.resolve(base + TEMPORARY);
-        discard(making, base);
+        Path temporary = root.resolve(base + TEMPORARY);
+        deleteTemporary(temporary, base);
         try {
             createFolder(root);
-            createFolder(making);
-            createFolder(member(making));
+            createFolder(temporary);
+            createFolder(memberDir(temporary));
             // The ID file comes first, because the cleanup after a crash needs it to find a
             // separate log.
-            createFile(member(making).resolve(ID_PREFIX + MemberIds.text(replicaId)));
+            createFile(memberDir(temporary).resolve(ID_PREFIX + MemberIds.text(replicaId)));
             Path separate = hasSeparateLogs ? logOf(base, replicaId) : null;
             if (separate != null) {
                 createFolder(logs);
                 deleteTree(separate);
             }
-            DataDir dir = new DataDir(disk, making, separate, log);
+            DataDir dir = new DataDir(disk, temporary, separate, log);
             createFolder(dir.snap());
             createFolder(dir.wal());
             content.writeTo(dir);
             disk.syncDirectory(dir.snap());
         } catch (IOException | StartException | RuntimeException e) {
             try {
-                discard(making, base);
+                deleteTemporary(temporary, base);
             } catch (IOException second) {
                 e.addSuppressed(second);
             }
             throw e;
         }
-        rename(making, data);
+        rename(temporary, data);
     }
 
+    /**
+     * Renames a keyspace's data directory to NAME.CLUSTER.aside, in place of any earlier such
+     * folder.
+     */
     void setAside(long clusterId) throws IOException {
-        settle();
+        syncAndSweep();
         for (Folder folder : folders(root)) {
             if (folder.clusterId() == clusterId && folder.suffix().isEmpty()) {
                 Path aside = root.resolve(folder.base() + ASIDE);
-                remove(aside, folder.base());
+                renameAndDelete(aside, folder.base());
                 rename(folder.path(), aside);
             }
         }
     }
 
     void delete(long clusterId) throws IOException {
-        settle();
+        syncAndSweep();
         for (Folder folder : folders(root)) {
             if (folder.clusterId() == clusterId) {
-                remove(folder.path(), folder.base());
+                renameAndDelete(folder.path(), folder.base());
             }
         }
-        // These have lost their data directories, or the files that named them.
+        // Any separate logs that remain have lost their data directory, or the ID file that named
+        // them.
         for (Folder folder : folders(logs)) {
             if (folder.clusterId() == clusterId) {
                 deleteTree(folder.path());
@@ -233,46 +256,50 @@ final class ReplicaFolders {
 
     /** Deletes one of the {@link #directories} and its log. */
     void delete(Path data) throws IOException {
-        settle();
-        remove(data, name(data));
+        syncAndSweep();
+        renameAndDelete(data, name(data));
     }
 
-    /** Marks every replica, so that even one which starts much later is forced, and only once. */
+    /**
+     * Gives every replica the file {@code force-new-cluster}. So {@code --force-new-cluster}
+     * applies to each replica exactly once, even if it starts much later.
+     */
     void markAllForced() throws IOException {
-        settle();
+        syncAndSweep();
         for (Folder folder : folders(root)) {
-            if (folder.suffix().isEmpty() && disk.exists(member(folder.path()))) {
-                createFile(member(folder.path()).resolve(FORCE_MARK));
+            if (folder.suffix().isEmpty() && disk.exists(memberDir(folder.path()))) {
+                createFile(memberDir(folder.path()).resolve(FORCE_MARK));
             }
         }
     }
 
     boolean isMarkedForced(Keyspace keyspace) throws IOException {
-        return disk.exists(member(directory(keyspace)).resolve(FORCE_MARK));
+        return disk.exists(memberDir(directory(keyspace)).resolve(FORCE_MARK));
     }
 
     void unmarkForced(Keyspace keyspace) throws IOException {
-        Path member = member(directory(keyspace));
+        Path member = memberDir(directory(keyspace));
         disk.unlink(member.resolve(FORCE_MARK));
         disk.syncDirectory(member);
     }
 
     /**
-     * Makes sure that nobody relies on a rename that a loss of power could still undo. The first
-     * call also deletes the temporary folders of an earlier run.
+     * Syncs the root folder if it may contain a rename that a loss of power could still undo, so
+     * that nobody relies on that rename. The first call also deletes the temporary folders of an
+     * earlier run.
      */
-    private synchronized void settle() throws IOException {
-        if (!isDurable && disk.exists(root)) {
+    private synchronized void syncAndSweep() throws IOException {
+        if (!areRenamesDurable && disk.exists(root)) {
             disk.syncDirectory(root);
         }
-        isDurable = true;
-        if (!isSwept) {
+        areRenamesDurable = true;
+        if (!areLeftoversDeleted) {
             for (Folder folder : folders(root)) {
                 if (folder.suffix().equals(TEMPORARY)) {
-                    discard(folder.path(), folder.base());
+                    deleteTemporary(folder.path(), folder.base());
                 }
             }
-            isSwept = true;
+            areLeftoversDeleted = true;
         }
     }
 
@@ -282,22 +309,26 @@ final class ReplicaFolders {
             disk.syncDirectory(root);
         } catch (IOException e) {
             synchronized (this) {
-                isDurable = false;
+                areRenamesDurable = false;
             }
             throw e;
         }
     }
 
-    private void remove(Path data, String base) throws IOException {
+    /**
+     * Deletes a data directory and its log. It renames the directory first, so that a crash leaves
+     * no partial replica.
+     */
+    private void renameAndDelete(Path data, String base) throws IOException {
         Path temporary = root.resolve(base + TEMPORARY);
-        discard(temporary, base);
+        deleteTemporary(temporary, base);
         if (disk.exists(data)) {
             rename(data, temporary);
-            discard(temporary, base);
+            deleteTemporary(temporary, base);
         }
     }
 
-    private void discard(Path temporary, String base) throws IOException {
+    private void deleteTemporary(Path temporary, String base) throws IOException {
         if (!disk.exists(temporary)) {
             return;
         }

@@ -14,7 +14,11 @@ import dev.plinth.server.replication.peer.http.PeerHttp;
 import io.grpc.MethodDescriptor;
 import java.util.Map;
 
-/** Presents a replica to its extensions, such as the backup, as if it were a whole member. */
+/**
+ * Presents a replica to its extensions, such as the backup, as if it were a whole member.
+ *
+ * @param calls collects the gRPC methods that the extensions add
+ */
 record ReplicaHost(
         OpenedMember opened,
         ConnectedMember member,
@@ -56,6 +60,8 @@ record ReplicaHost(
 
     @Override
     public void startAgain(boolean isRepair) {
+        // A replica cannot restart the process. It ends, and the controller repairs it or starts it
+        // again.
         life.end(
                 isRepair ? Replica.End.Kind.DAMAGED : Replica.End.Kind.FAILED,
                 isRepair ? "its files need a repair" : "it has asked for a new start");

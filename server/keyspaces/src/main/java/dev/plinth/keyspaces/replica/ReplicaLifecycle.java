@@ -13,17 +13,18 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records whether a replica is announced, closing or ended, and tells the controller of each
- * change. It also has the replica's log and its {@link FencedDisk}, because it is created before
- * the other parts. Any thread.
+ * Records whether a replica is announced (ready to serve clients), is closing, or has ended by
+ * itself. Until it closes, this class tells the controller of each change. It also has the
+ * replica's log and its {@link FencedDisk}, because it is created before the other parts. Any
+ * thread.
  */
 final class ReplicaLifecycle {
     private final FencedDisk disk;
     private final Runnable onChange;
     private final Log log;
-    private final LogRateLimiter infoLines;
+    private final LogRateLimiter infoLineLimit;
     private final AtomicReference<@Nullable End> end = new AtomicReference<>();
-    private volatile Runnable refusal = () -> {};
+    private volatile Runnable refuseRequests = () -> {};
     private volatile boolean isAnnounced;
     private volatile boolean isClosing;
     private volatile boolean hasFailed;
@@ -32,8 +33,10 @@ final class ReplicaLifecycle {
             String keyspace, MemberContext main, WarningLimit warnings, Runnable onChange) {
         this.disk = new FencedDisk(main.disk());
         this.onChange = onChange;
-        this.infoLines =
+        this.infoLineLimit =
                 new LogRateLimiter(() -> Instant.EPOCH.plusNanos(main.clock().monotonicNanos()));
+        // Routine lines, and warnings that the replicas repeat too often, are logged at debug
+        // level.
         this.log =
                 main.log()
                         .scoped(
@@ -44,13 +47,14 @@ final class ReplicaLifecycle {
     }
 
     /**
-     * Whether a line is only worth logging at debug level. Hundreds of replicas start and stop at
-     * once, and a tenant can cause a line with each call. After a failure, each part that cannot
-     * write complains.
+     * Whether a line is only worth logging at debug level. That holds for info lines during the
+     * start and the closing, because hundreds of replicas start and stop at once, and for info
+     * lines beyond a rate limit, because a tenant can cause one with each call. It holds for all
+     * lines while a failed replica closes, because each part that cannot write then complains.
      */
     private boolean isRoutine(LogLevel level) {
         return (isClosing && hasFailed)
-                || (level == LogLevel.INFO && (isClosing || !isAnnounced || !infoLines.take()));
+                || (level == LogLevel.INFO && (isClosing || !isAnnounced || !infoLineLimit.take()));
     }
 
     FencedDisk disk() {
@@ -61,9 +65,12 @@ final class ReplicaLifecycle {
         return log;
     }
 
-    /** Sets what ends the waiting requests after a failure. Call this before the loops start. */
-    void refuseRequestsWith(Runnable newRefusal) {
-        refusal = newRefusal;
+    /**
+     * Sets the action that refuses the waiting requests after an agent has failed. Call this before
+     * the loops start.
+     */
+    void refuseRequestsWith(Runnable action) {
+        refuseRequests = action;
     }
 
     void changed() {
@@ -113,7 +120,7 @@ final class ReplicaLifecycle {
         end(
                 isDamage(cause) ? End.Kind.DAMAGED : End.Kind.FAILED,
                 agent + ": " + Objects.requireNonNullElse(cause.getMessage(), cause.toString()));
-        refusal.run();
+        refuseRequests.run();
     }
 
     private static boolean isDamage(Throwable cause) {

@@ -20,10 +20,16 @@ public interface ReplicaNetwork {
          */
         PeerDialer dialer();
 
-        /** Serves such requests. Raft's messages and snapshots need no endpoint. */
+        /**
+         * Serves the requests that the keyspace's other replicas send to this route. Raft's
+         * messages and snapshots need no endpoint.
+         */
         void serve(PeerRoute route, PeerRouter.Endpoint endpoint);
 
-        /** While this is set, the other members are asked to start their replicas first. */
+        /**
+         * Says whether a client waits for this replica. While one does, the links ask the other
+         * members to start this keyspace's replicas before others. The default does nothing.
+         */
         default void setAwaited(boolean isAwaited) {}
     }
 

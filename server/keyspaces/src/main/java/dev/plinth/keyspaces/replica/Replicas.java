@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  */
 public interface Replicas {
     /**
-     * Makes the durable files of a new group, whose only voter is this member.
+     * Founds a keyspace's raft group: makes the durable files of its first replica, which is its
+     * only voter.
      *
      * @param snapshot a file from {@code snapshot save} with the first content; null for none
      */
@@ -23,20 +24,25 @@ public interface Replicas {
     /** Makes the durable, empty files of a replica that the group's leader will add. */
     void prepare(Keyspace keyspace, long replicaId) throws StartException;
 
-    /** The ID that the files belong to; empty if there are none. */
+    /**
+     * Returns the ID of the replica whose files this member has for the keyspace; empty if there
+     * are no files.
+     */
     OptionalLong storedId(Keyspace keyspace) throws StartException;
 
     /**
      * Checks that a closed replica has a log, and that its database opens. It changes nothing, and
-     * reads only a few pages unless the database is missing. {@code DamageException.isDamage}
-     * classifies a failure.
+     * reads only a few pages unless the database is missing. After a failure, {@code
+     * DamageException.isDamage} tells whether the files are damaged.
      */
     void checkFiles(Keyspace keyspace, long replicaId) throws StartException;
 
     /**
-     * Starts the replica from its files. {@code DamageException.isDamage} classifies a failure.
+     * Starts the replica from its files. After a failure, {@code DamageException.isDamage} tells
+     * whether the files are damaged.
      *
-     * @param onChange runs on any thread when its leader, members, end or announcement change
+     * @param onChange runs on any thread when the replica's leader or members change, when it
+     *     becomes ready to serve clients, and when it stops by itself
      */
     Replica open(Keyspace keyspace, Runnable onChange) throws StartException;
 

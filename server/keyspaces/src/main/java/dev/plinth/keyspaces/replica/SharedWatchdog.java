@@ -18,26 +18,28 @@ import org.jspecify.annotations.Nullable;
  */
 final class SharedWatchdog implements DiskWatchdog {
     /**
-     * How long a result is reused. A report asks once for each keyspace, so each question must not
-     * look at all logs.
+     * How long a result is reused. A status report calls {@link #complaint} once for each keyspace,
+     * and it would be too slow to look at all logs each time.
      */
-    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long CACHE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final Clock clock;
     private final long limitNanos;
     private final Set<WriteAheadLog> logs = ConcurrentHashMap.newKeySet();
 
     // Guarded by this.
-    private long lookedNanos;
-    private long longestNanos;
+    private long cachedAtNanos;
+    private long cachedStallNanos;
 
     /**
+     * Creates a watchdog that watches no log yet.
+     *
      * @param limitNanos how long a sync may take
      */
     SharedWatchdog(Clock clock, long limitNanos) {
         this.clock = clock;
         this.limitNanos = limitNanos;
-        this.lookedNanos = clock.monotonicNanos() - LOOK_NANOS;
+        this.cachedAtNanos = clock.monotonicNanos() - CACHE_NANOS;
     }
 
     /** Watches a store's log until the store is closed. */
@@ -49,30 +51,38 @@ final class SharedWatchdog implements DiskWatchdog {
         }
     }
 
-    /** Tenants can read the text, so it does not name the store. */
+    /**
+     * Returns a message if the disk hangs, otherwise null. Tenants can read the message, so it does
+     * not name the store.
+     */
     @Override
     public synchronized @Nullable String complaint() {
         long now = clock.monotonicNanos();
-        if (now - lookedNanos >= LOOK_NANOS) {
-            lookedNanos = now;
-            longestNanos = longestStallNanos();
+        if (now - cachedAtNanos >= CACHE_NANOS) {
+            cachedAtNanos = now;
+            cachedStallNanos = longestStallNanos();
         }
-        return longestNanos < limitNanos
+        return cachedStallNanos < limitNanos
                 ? null
                 : "this member's disk hangs: the sync of a log has been running for "
-                        + GoDuration.format(longestNanos);
+                        + GoDuration.format(cachedStallNanos);
     }
 
+    /** Returns how long the oldest running sync that still counts has taken; 0 if there is none. */
     private long longestStallNanos() {
-        long workedAgoNanos =
+        // Of the syncs that have ended in any log, take the one that began last, and how long ago
+        // it began.
+        long lastEndedAgeNanos =
                 logs.stream()
                         .mapToLong(WriteAheadLog::lastCommitAgeNanos)
                         .min()
                         .orElse(Long.MAX_VALUE);
-        // A disk that begins to hang may still complete a sync that came a moment later.
+        // Ignore a running sync if that ended one began at least half the limit later. The margin
+        // is needed because a disk that begins to hang may still complete a sync that came a moment
+        // later.
         return logs.stream()
                 .mapToLong(WriteAheadLog::commitRunningNanos)
-                .filter(nanos -> nanos - limitNanos / 2 < workedAgoNanos)
+                .filter(runningNanos -> runningNanos - limitNanos / 2 < lastEndedAgeNanos)
                 .max()
                 .orElse(0);
     }

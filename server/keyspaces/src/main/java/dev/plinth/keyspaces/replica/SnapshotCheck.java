@@ -24,14 +24,15 @@ import java.util.zip.CRC32C;
 
 /**
  * Checks a tenant's snapshot before a replica is made from it: its pages must be sound, and its
- * content must fit into memory. The checksum only shows that the file has not changed on the way. A
- * replica loads all users, leases and keys, so too many of them would crash every member, again at
- * each start. An instance checks one snapshot.
+ * content must fit into memory. The snapshot's checksum only shows that the file has not changed on
+ * the way. A replica loads all users, leases and keys, so too many of them would crash every
+ * member, again at each start. An instance checks one snapshot.
  */
 final class SnapshotCheck {
-    /** What the index takes for a key beside its bytes, and for each revision. */
+    /** The bytes that the key index needs for a key, besides the key's own bytes. */
     private static final int INDEX_KEY_BYTES = 10;
 
+    /** The bytes that the key index needs for each revision. */
     private static final int INDEX_REVISION_BYTES = 2;
 
     /**
@@ -47,19 +48,25 @@ final class SnapshotCheck {
     private final KeyValueView pair = new KeyValueView();
     private long leaseBytes;
 
-    // The history does not tell which keys are live without a table of them all. So these count
-    // creations and deletions, and may be too low, but never too high.
+    // The memory for keys with a lease, and for the keys that define prefix quotas. Knowing which
+    // keys are live would need a table of all keys. So these sums add each creation and subtract
+    // each deletion, and may be too low, but never too high.
     private long leasedKeyBytes;
-    private long quotaBytes;
+    private long quotaKeyBytes;
 
     private final BitSet seen = new BitSet(SEEN_BITS);
     private final CRC32C hash = new CRC32C();
     private int unseenBits = SEEN_BITS;
     private double indexBytes;
 
+    /**
+     * Creates a check with the limits of memory, of which 0 means no limit.
+     *
+     * @param settingsBytesMax the limit for users, roles and prefix quotas
+     */
     SnapshotCheck(long settingsBytesMax, long leaseBytesMax, long indexBytesMax) {
-        // The estimate ignores that keys share prefixes. The memory plan has room for twice the
-        // limit.
+        // Allow twice the limit, because the estimate ignores that keys share prefixes. The
+        // member's memory plan has room for that.
         this.indexBytesMax = 2 * indexBytesMax;
         this.settingsBytesMax = settingsBytesMax;
         this.leaseBytesMax = leaseBytesMax;
@@ -68,10 +75,10 @@ final class SnapshotCheck {
     /**
      * Reads the whole snapshot.
      *
-     * @throws IllegalArgumentException with the reason against the snapshot
+     * @throws IllegalArgumentException if the snapshot cannot be used, with the reason
      */
     void run(ReadTransaction read) {
-        // First, because a walk over pages that lead to each other would not end.
+        // Check the pages first, because a cursor over pages that form a cycle would never end.
         read.check(
                 CheckOptions.wholeFile(),
                 finding -> {
@@ -80,16 +87,16 @@ final class SnapshotCheck {
                     }
                 });
         try {
-            visit(read, SchemaBucket.AUTH, this::value);
-            visit(read, SchemaBucket.META, this::meta);
-            visit(read, SchemaBucket.AUTH_ROLES, at -> auth.addRole(at.keyBytes(), value(at)));
-            visit(read, SchemaBucket.AUTH_USERS, at -> auth.addUser(value(at)));
-            visit(read, SchemaBucket.LEASE, this::lease);
-            visit(read, SchemaBucket.KEY, this::revision);
+            visit(read, SchemaBucket.AUTH, this::copyValue);
+            visit(read, SchemaBucket.META, this::checkMeta);
+            visit(read, SchemaBucket.AUTH_ROLES, at -> auth.addRole(at.keyBytes(), copyValue(at)));
+            visit(read, SchemaBucket.AUTH_USERS, at -> auth.addUser(copyValue(at)));
+            visit(read, SchemaBucket.LEASE, this::countLease);
+            visit(read, SchemaBucket.KEY, this::countRevision);
         } catch (StoreCorruptedException | IllegalStateException e) {
             throw new IllegalArgumentException("it is damaged: " + e.getMessage(), e);
         }
-        requireSettings(auth.bytes() + Math.max(0, quotaBytes));
+        requireSettings(auth.bytes() + Math.max(0, quotaKeyBytes));
         require(leaseBytes + Math.max(0, leasedKeyBytes), leaseBytesMax, "leases and their keys");
         require((long) indexBytes, indexBytesMax, "keys and revisions");
     }
@@ -105,30 +112,32 @@ final class SnapshotCheck {
                 throw new IllegalArgumentException("one of its buckets contains a bucket");
             }
             visitor.accept(cursor);
-            // The check itself keeps the names of the roles.
+            // Test the limit after each entry, because this check itself keeps the names of the
+            // roles in memory.
             requireSettings(auth.bytes());
         }
     }
 
-    private byte[] value(Cursor at) {
+    private byte[] copyValue(Cursor at) {
         requireSettings(at.value().byteSize());
         return at.value().toArray(ValueLayout.JAVA_BYTE);
     }
 
-    private void meta(Cursor at) {
-        byte[] value = value(at);
+    private void checkMeta(Cursor at) {
+        byte[] value = copyValue(at);
         if (Arrays.equals(at.keyBytes(), MetaKeys.finishedCompactRevision())
                 || Arrays.equals(at.keyBytes(), MetaKeys.scheduledCompactRevision())) {
+            // This throws if the value is not a revision.
             var _ = RevisionKey.mainOf(value);
         }
     }
 
-    private void lease(Cursor at) {
-        var _ = LeaseRecord.decode(value(at));
+    private void countLease(Cursor at) {
+        var _ = LeaseRecord.decode(copyValue(at));
         leaseBytes += Lessor.LEASE_BYTES;
     }
 
-    private void revision(Cursor at) {
+    private void countRevision(Cursor at) {
         MemorySegment revision = at.key();
         MemorySegment value = at.value();
         RevisionKey.check(revision, 0, revision.byteSize());
@@ -136,26 +145,31 @@ final class SnapshotCheck {
         if (keyLength == 0 && value.byteSize() != 0) {
             throw new StoreCorruptedException("bucket key: a pair has no key");
         }
+        // Before the key is copied, make sure that it is not huge.
         require(keyLength, leaseBytesMax, "longest keys");
         countForIndex(pair.key());
         boolean isTombstone = RevisionKey.isTombstone(revision, 0, revision.byteSize());
-        int change = isTombstone ? -1 : pair.version() == 1 ? 1 : 0;
+        // A tombstone deletes a key, and version 1 creates one.
+        int liveKeysChange = isTombstone ? -1 : pair.version() == 1 ? 1 : 0;
         if (isTombstone || pair.lease() != 0) {
-            leasedKeyBytes += change * (Lessor.KEY_BYTES + keyLength);
+            leasedKeyBytes += liveKeysChange * (Lessor.KEY_BYTES + keyLength);
         }
-        if (change != 0 && NamespaceQuotas.isQuotaKey(pair.key())) {
-            quotaBytes += change * (NamespaceQuotas.QUOTA_BYTES + keyLength);
+        if (liveKeysChange != 0 && NamespaceQuotas.isQuotaKey(pair.key())) {
+            quotaKeyBytes += liveKeysChange * (NamespaceQuotas.QUOTA_BYTES + keyLength);
         }
     }
 
     /**
-     * Adds a revision to the estimated size of the key index. A key whose bit is free is new. It
-     * also stands for the new keys whose bits other keys had taken, so its size is scaled up.
+     * Adds a revision to the estimated size of the key index. Each key hashes to one bit of {@code
+     * seen}. If that bit is clear, the key is new. A new key whose bit is already set goes
+     * unnoticed, so each counted size is divided by the share of bits that are still clear.
      */
     private void countForIndex(byte[] key) {
         indexBytes += INDEX_REVISION_BYTES;
         hash.reset();
         hash.update(key);
+        // Multiplying by this constant, which comes from the golden ratio, mixes the bits of the
+        // CRC.
         int bit = (int) ((hash.getValue() * 0x9e3779b97f4a7c15L) >>> 32) & (SEEN_BITS - 1);
         if (!seen.get(bit)) {
             seen.set(bit);

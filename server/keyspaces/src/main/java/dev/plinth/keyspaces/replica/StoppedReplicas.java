@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 public final class StoppedReplicas {
     /**
      * The options for a replica's database. It grows in small steps, because a member may have a
-     * thousand.
+     * thousand replicas.
      */
     public static final Options DATABASE =
             Backend.databaseOptions()
@@ -42,17 +42,23 @@ public final class StoppedReplicas {
                     .withAllocationStepBytes(1 << 20)
                     .withPopulate(false);
 
-    /** With a fixed write path, because measuring it would take longer than the rest. */
+    /**
+     * The options for a replica's log. They fix the way of writing, because measuring which way is
+     * fastest would take longer than making the files.
+     */
     private static final WalOptions LOG =
             WalOptions.defaults()
                     .withQuietSegmentBytes(256 << 10)
                     .withWritePath(WritePath.BUFFERED_DSYNC);
 
-    /** The data directory of a replica, with what its name says. */
+    /**
+     * The data directory of a replica, with the keyspace's name and cluster ID from the directory's
+     * name.
+     */
     public record Found(String name, long clusterId, Path directory) {}
 
     /**
-     * How a group begins.
+     * The state in which a keyspace's new raft group begins.
      *
      * @param index the position in the log that counts as applied, in this {@code term}
      */
@@ -63,6 +69,8 @@ public final class StoppedReplicas {
     private final ReplicaFolders folders;
 
     /**
+     * Creates the access to the replicas of the member with this data directory.
+     *
      * @param walDir the member's {@code --wal-dir}; null if it has none
      */
     public StoppedReplicas(Disk disk, Clock clock, Path dataDir, @Nullable Path walDir, Log log) {
@@ -73,15 +81,16 @@ public final class StoppedReplicas {
                         disk, new DataDir(disk, dataDir, walDir, log), walDir != null, log);
     }
 
-    /** The folders below which a member has all files of replicas. */
+    /** Returns the folders that contain all files of a member's replicas. */
     public static List<Path> parents(DataDir member) {
         return ReplicaFolders.parents(member);
     }
 
-    /** All replicas, by name. Changes nothing. */
+    /** Returns all replicas, sorted by the name of their directory. Changes nothing. */
     public List<Found> list() throws IOException {
         List<Found> found = new ArrayList<>();
         for (Path directory : folders.directories()) {
+            // A directory is named NAME.CLUSTER-ID.
             String[] parts = String.valueOf(directory.getFileName()).split("\\.", 2);
             found.add(new Found(parts[0], MemberIds.parse(parts[1]), directory));
         }
@@ -111,7 +120,8 @@ public final class StoppedReplicas {
     /**
      * Makes a replica's durable files.
      *
-     * @param database has its content. It is moved, so it must be on the same file system
+     * @param database the database file with the replica's content. It is moved, so it must be on
+     *     the same file system
      */
     public void create(String name, WalMetadata owner, Path database, Start start)
             throws IOException {
@@ -155,9 +165,19 @@ public final class StoppedReplicas {
         folders.delete(replica.directory());
     }
 
-    /** The folders only depend on a keyspace's name and cluster ID. */
+    /**
+     * Returns a placeholder record for {@link ReplicaFolders}, which only reads the name and the
+     * cluster ID.
+     */
     private static Keyspace named(String name, long clusterId) {
         return new Keyspace(
-                name, clusterId, Keyspace.State.ACTIVE, Address.NONE, 0, 0, Map.of(), 0);
+                name,
+                clusterId,
+                Keyspace.State.ACTIVE,
+                Address.NONE,
+                /* quotaBytes= */ 0,
+                /* founderId= */ 0,
+                /* assignments= */ Map.of(),
+                /* keepUntilMillis= */ 0);
     }
 }

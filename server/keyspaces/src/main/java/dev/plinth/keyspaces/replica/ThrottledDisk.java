@@ -13,21 +13,27 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
 /**
- * A disk for writing whole snapshots beside other keyspaces. A sync of their logs has to wait for
- * all data that was sent to the device before. So each file is synced after every piece, and its
- * writer then pauses for as long as that piece has taken. One thread at a time may write to a file.
+ * A disk that writes whole snapshots slowly enough not to delay other keyspaces. A sync of their
+ * logs has to wait for all data that was sent to the device before. So each file is synced after
+ * every piece, and its writer then pauses for as long as that piece has taken. One thread at a time
+ * may write to a file.
  */
 public final class ThrottledDisk extends ForwardingDisk {
     static final int PIECE_BYTES = 512 << 10;
 
-    /** Pauses never make it slower than 32 MiB/s, the rate at which members get a snapshot. */
+    /**
+     * A pause ends at the latest this long after its piece began. So pauses never make writing
+     * slower than 32 MiB/s, the rate at which members get a snapshot.
+     */
     static final long PIECE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1) / 64;
 
     private final Clock clock;
     private final LongConsumer pause;
 
     /**
-     * @param pause waits for so many nanoseconds, or until an interrupt
+     * Wraps a disk.
+     *
+     * @param pause waits for the given number of nanoseconds, or until an interrupt
      */
     public ThrottledDisk(Disk disk, Clock clock, LongConsumer pause) {
         super(disk);

@@ -7,9 +7,10 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Limits the warnings of a member's replicas. A slow disk makes hundreds of them say the same, and
- * a tenant can cause a warning with each call. Either would hide the lines of the others. Any
- * thread.
+ * Limits the warnings of a member's replicas. A slow disk makes hundreds of replicas log the same
+ * warning, and a tenant can cause a warning with each call. Either would bury the other lines of
+ * the log. So in each period, a message is logged for at most {@link #KEYSPACES_MAX} keyspaces, and
+ * {@link #LINES_MAX} times for each. Any thread.
  */
 final class WarningLimit {
     private static final long PERIOD_SECONDS = 10;
@@ -24,7 +25,7 @@ final class WarningLimit {
 
     /** How often each keyspace has had one message in this period. */
     private static final class Counts {
-        final Map<String, Integer> lines = new HashMap<>();
+        final Map<String, Integer> linesByKeyspace = new HashMap<>();
         boolean isReported;
     }
 
@@ -34,7 +35,9 @@ final class WarningLimit {
     private long beginNanos;
 
     /**
-     * @param log the member's own
+     * Creates a limit whose first period begins now.
+     *
+     * @param log the member's own log, which is told when a warning reaches the limit
      */
     WarningLimit(Clock clock, Log log) {
         this.clock = clock;
@@ -42,7 +45,7 @@ final class WarningLimit {
         this.beginNanos = clock.monotonicNanos();
     }
 
-    /** Counts a warning, and returns whether there have been enough like it. */
+    /** Counts a warning, and returns whether it exceeds the limit. */
     synchronized boolean isSurplus(String keyspace, String message) {
         long now = clock.monotonicNanos();
         if (now - beginNanos >= TimeUnit.SECONDS.toNanos(PERIOD_SECONDS)) {
@@ -54,8 +57,9 @@ final class WarningLimit {
         }
         Counts counts = messages.computeIfAbsent(message, _ -> new Counts());
         boolean hasPlace =
-                counts.lines.size() < KEYSPACES_MAX || counts.lines.containsKey(keyspace);
-        if (hasPlace && counts.lines.merge(keyspace, 1, Integer::sum) <= LINES_MAX) {
+                counts.linesByKeyspace.size() < KEYSPACES_MAX
+                        || counts.linesByKeyspace.containsKey(keyspace);
+        if (hasPlace && counts.linesByKeyspace.merge(keyspace, 1, Integer::sum) <= LINES_MAX) {
             return false;
         }
         if (!counts.isReported) {

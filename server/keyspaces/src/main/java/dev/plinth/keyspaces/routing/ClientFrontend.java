@@ -34,8 +34,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Routes a member's client connections to the main store or a keyspace, opens the keyspaces' own
  * ports, and registers their metrics. After each change of the catalog or of a replica, a
- * <em>review</em> brings the ports and the open connections up to date. It has no thread, and a
- * timer only while a port cannot be opened. Any thread.
+ * <em>review</em> brings the ports and the open connections up to date. This class has no thread of
+ * its own. It uses a timer only to repeat a review, for example while a port cannot be opened. Any
+ * thread may use it.
  */
 public final class ClientFrontend implements AutoCloseable {
     private static final long RETRY_SECONDS = 1;
@@ -50,7 +51,10 @@ public final class ClientFrontend implements AutoCloseable {
     private final OwnPorts ports;
     private final KeyspaceMetrics metrics;
 
-    /** The review that has yet to begin. All changes until then share it. */
+    /**
+     * Completes after the review that is queued but has not begun; null if there is none. All
+     * changes until it begins share that review.
+     */
     private final AtomicReference<@Nullable CompletableFuture<Void>> nextReview =
             new AtomicReference<>();
 
@@ -59,20 +63,20 @@ public final class ClientFrontend implements AutoCloseable {
     private volatile boolean isClosed;
 
     private ClientFrontend(RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces) {
-        MemberContext around = member.opened().around();
+        MemberContext context = member.opened().around();
         this.clients = clients;
         memory = member.services().memory();
         this.keyspaces = keyspaces;
         this.threads = member.services().threads();
-        this.log = around.log();
+        this.log = context.log();
         MemoryPlan plan = MemoryPlan.ofProcess();
         router =
                 new ConnectionRouter(
                         keyspaces,
-                        ownUrls(around.config()),
+                        ownUrls(context.config()),
                         clients.connectionsMax(),
                         plan.tenantConnectionsMax());
-        metrics = new KeyspaceMetrics(keyspaces, router::connections, obstacles(), around.clock());
+        metrics = new KeyspaceMetrics(keyspaces, router::connections, obstacles(), context.clock());
         routedSockets =
                 new RoutedSockets(
                         router,
@@ -80,11 +84,11 @@ public final class ClientFrontend implements AutoCloseable {
                         plan.tenantConnectionBytes(),
                         page -> isOpenToTenants(member) ? KeyspaceMetrics.withoutNames(page) : page,
                         why -> metrics.refused(why.label()),
-                        () -> Instant.ofEpochMilli(around.clock().wallMillis()),
+                        () -> Instant.ofEpochMilli(context.clock().wallMillis()),
                         log);
         ports =
                 new OwnPorts(
-                        around.config().listeners().client(),
+                        context.config().listeners().client(),
                         url -> clients.listen(url, routedSockets.router(url.port()), memory),
                         log);
     }
@@ -111,15 +115,16 @@ public final class ClientFrontend implements AutoCloseable {
                         obstacles(),
                         name -> router.rules().isTenant(name),
                         replica -> routedSockets.servicesOf(replica).get().endpoints()));
-        clients.routeWith(routedSockets.router(0)).forEach(routedSockets::adopt);
+        // Route all further connections of the member's own ports, and adopt those that are open.
+        clients.routeWith(routedSockets.router(/* port= */ 0)).forEach(routedSockets::adopt);
         keyspaces.onReplicaChange(changedReplicas::add);
         keyspaces.onChange(this::changed);
         changed();
     }
 
     /**
-     * Whether only a password, which the metrics do not ask for, keeps tenants out of the main
-     * store.
+     * Whether only a password keeps tenants out of the main store. They can then read its {@code
+     * /metrics}, which need no password, so that page must not name keyspaces.
      */
     private boolean isOpenToTenants(RunningMember main) {
         return main.services().state().auth().isEnabled()
@@ -143,11 +148,14 @@ public final class ClientFrontend implements AutoCloseable {
      */
     public static Set<ClientInfo> mainClients(ClientPorts clients) {
         return clients.mainConnections().stream()
-                .map(channel -> RoutedSockets.clientInfo(channel, 0))
+                .map(channel -> RoutedSockets.clientInfo(channel, /* port= */ 0))
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    /** Those of {@link #mainClients} that another catalog would refuse, or lead to a keyspace. */
+    /**
+     * Returns the {@link #mainClients} that the catalog {@code next} would refuse, or would lead to
+     * a keyspace.
+     */
     public static Set<ClientInfo> lockedOut(
             RunningMember member, ClientPorts clients, LocalKeyspaces keyspaces, Catalog next) {
         RoutingRules rules =
@@ -158,7 +166,10 @@ public final class ClientFrontend implements AutoCloseable {
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    /** Why a keyspace's port could not be opened, which is tried again; otherwise null. */
+    /**
+     * Returns why a keyspace's port could not be opened, or null if there is no such failure.
+     * Opening it is tried again each second.
+     */
     public @Nullable String portTrouble(int port) {
         return ports.trouble(port);
     }
@@ -177,7 +188,7 @@ public final class ClientFrontend implements AutoCloseable {
         return router.tenants();
     }
 
-    /** The connections of a keyspace on this member. */
+    /** The number of a keyspace's connections on this member. */
     public int connections(long clusterId) {
         return router.connections(clusterId);
     }
@@ -187,7 +198,10 @@ public final class ClientFrontend implements AutoCloseable {
         router.disconnect(clusterId);
     }
 
-    /** Completes when the ports and the open connections follow the catalog as it is now. */
+    /**
+     * Queues a review, unless one is queued. Completes after it, when the ports and the open
+     * connections follow the catalog as it is now.
+     */
     public CompletionStage<Void> settled() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         CompletableFuture<Void> pending = nextReview.compareAndExchange(null, done);
@@ -221,6 +235,8 @@ public final class ClientFrontend implements AutoCloseable {
                     // keyspaces' ports open, because those get a lower limit on that loop.
                     clients.sparePeerLoop();
                 }
+                // The main store does not serve yet. Open the member's ports early if a keyspace
+                // could serve clients there.
                 if (!isClosed && clients.main() == null && servesByName()) {
                     clients.listenEarly(memory);
                 }
@@ -239,7 +255,10 @@ public final class ClientFrontend implements AutoCloseable {
         done.complete(null);
     }
 
-    /** Whether a keyspace is ready for clients of the member's own ports. */
+    /**
+     * Whether any keyspace with a server name or a client name is ready. Its clients use the
+     * member's own ports.
+     */
     private boolean servesByName() {
         for (Keyspace keyspace : keyspaces.catalog().keyspaces()) {
             Address address = keyspace.address();

@@ -4,10 +4,11 @@ import io.netty.util.NetUtil;
 import java.util.Locale;
 
 /**
- * What a connection says about the store that it wants.
+ * The port and the names by which a client's connection chooses its store.
  *
  * @param port a keyspace's own port; 0 for any client port of the member
- * @param serverName from its TLS handshake, in lower case and without a final dot; empty for none
+ * @param serverName the name that it asks for in its TLS handshake (SNI), in lower case and without
+ *     a final dot; empty for none
  * @param clientName the common name in its verified certificate; empty for none
  * @param isPlainSocket whether it uses a Unix socket without TLS
  */

@@ -6,12 +6,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Divides a member's client connections between their <em>owners</em>: the main store, each
- * keyspace, and the connections without a store. Each owner may hold as many as are still free. So
- * one alone gets about half of them. An owner without room takes a connection from the keyspace
- * that has the most, so all can reach equal shares. Not thread-safe.
+ * keyspace, and the connections without a store. An owner gets another connection only while it
+ * holds fewer than are still free. So a single owner gets about half of them. An owner without room
+ * takes a connection from the keyspace that has the most, so all can reach equal shares. Not
+ * thread-safe.
  */
 final class ConnectionQuotas {
-    /** The owner of the main store's connections. A keyspace's is its cluster ID. */
+    /**
+     * The owner of the main store's connections. The owner of a keyspace's connections is its
+     * cluster ID, as a {@code Long}.
+     */
     static final Object MAIN = "main";
 
     /** The owner of connections that are in their handshake, or refused. */
@@ -21,13 +25,13 @@ final class ConnectionQuotas {
     static final int FILES_PER_KEYSPACE = 12;
 
     /**
-     * So many connections are allowed even if the keyspaces may need all descriptors, so that an
-     * operator gets in.
+     * This many connections are allowed even if the keyspaces may need all descriptors, so that an
+     * operator can still connect.
      */
     private static final int CONNECTIONS_MIN = 64;
 
     /**
-     * Keyspaces leave the number of connections divided by this to the main store and to
+     * Keyspaces must leave the connection limit divided by this to the main store and to
      * handshakes.
      */
     private static final int SPARED_PARTS = 16;
@@ -39,9 +43,10 @@ final class ConnectionQuotas {
     private int total;
 
     /**
-     * @param filesMax the connections for which the process has descriptors, without keyspaces
-     * @param heapMax those for which it has memory. This does not bind the main store, as it does
-     *     not in a cluster without keyspaces
+     * @param filesMax how many connections the process has file descriptors for, if there are no
+     *     keyspaces
+     * @param heapMax how many connections it has memory for. This limit does not apply to the main
+     *     store, just as in a cluster without keyspaces
      */
     ConnectionQuotas(int filesMax, int heapMax) {
         this.filesMax = filesMax;

@@ -18,15 +18,19 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Binds each connection to one store, and closes it when that binding no longer holds. It has no
- * sockets, threads or clock. Thread-safe; it calls a {@link RoutedConnection} outside its lock.
+ * Binds each client connection to the main store or to a keyspace's replica, and closes it when
+ * that binding no longer holds. It has no sockets, threads or clock. Thread-safe; it calls a {@link
+ * RoutedConnection} outside its lock.
  */
 public final class ConnectionRouter {
     private sealed interface Verdict {}
 
     private record ToMain() implements Verdict {}
 
-    /** A replica that starts again is another object, so the verdict changes with it. */
+    /**
+     * Serve the connection from this replica. A restarted replica is a new object, so its verdict
+     * differs, and a review closes the old connections.
+     */
     private record ToReplica(Replica replica) implements Verdict {}
 
     private record Waiting(long clusterId) implements Verdict {}
@@ -41,31 +45,32 @@ public final class ConnectionRouter {
     private record Binding(ClientInfo clientInfo, Verdict verdict, long clusterId) {}
 
     /** The rules, and what they were made from. */
-    private record Known(Catalog catalog, ClusterView members, RoutingRules rules) {}
+    private record CachedRules(Catalog catalog, ClusterView members, RoutingRules rules) {}
 
     private final LocalKeyspaces keyspaces;
     private final List<String> ownUrls;
-    private final ConnectionQuotas shares;
+    private final ConnectionQuotas quotas;
     private final SequencedMap<RoutedConnection, Binding> bindings = new LinkedHashMap<>();
 
     /** The connections that are in their handshake or were refused; the oldest first. */
     private final SequencedSet<RoutedConnection> unrouted = new LinkedHashSet<>();
 
-    private volatile @Nullable Known known;
+    private volatile @Nullable CachedRules cachedRules;
 
     /** The rules that the last review has used. */
-    private @Nullable RoutingRules reviewed;
+    private @Nullable RoutingRules lastReviewedRules;
 
     /**
      * @param ownUrls this member's client URLs, which the cluster may not know yet
-     * @param filesMax the connections for which the process has descriptors, without keyspaces
-     * @param heapMax the connections of keyspaces for which it has memory
+     * @param filesMax how many connections the process has file descriptors for, if there are no
+     *     keyspaces
+     * @param heapMax how many connections of keyspaces it has memory for
      */
     public ConnectionRouter(
             LocalKeyspaces keyspaces, List<String> ownUrls, int filesMax, int heapMax) {
         this.keyspaces = keyspaces;
         this.ownUrls = List.copyOf(ownUrls);
-        this.shares = new ConnectionQuotas(filesMax, heapMax);
+        this.quotas = new ConnectionQuotas(filesMax, heapMax);
     }
 
     static RoutingRules rules(Catalog catalog, ClusterView members, List<String> ownUrls) {
@@ -78,11 +83,11 @@ public final class ConnectionRouter {
     public synchronized RoutingRules rules() {
         Catalog catalog = keyspaces.catalog();
         ClusterView members = keyspaces.members();
-        Known now = known;
+        CachedRules now = cachedRules;
         if (now == null || now.catalog() != catalog || now.members() != members) {
-            now = new Known(catalog, members, rules(catalog, members, ownUrls));
-            known = now;
-            shares.keepFilesFor(
+            now = new CachedRules(catalog, members, rules(catalog, members, ownUrls));
+            cachedRules = now;
+            quotas.keepFilesFor(
                     (int)
                             catalog.keyspaces().stream()
                                     .filter(each -> each.state() != State.DELETED)
@@ -93,7 +98,7 @@ public final class ConnectionRouter {
 
     /** Returns the rules of the latest {@link #review}, or later ones. This takes no lock. */
     RoutingRules reviewedRules() {
-        Known now = known;
+        CachedRules now = cachedRules;
         return now == null ? rules() : now.rules();
     }
 
@@ -104,12 +109,12 @@ public final class ConnectionRouter {
     public void accepted(RoutedConnection routed) {
         RoutedConnection oldest = null;
         synchronized (this) {
-            if (!shares.hasRoom(ConnectionQuotas.UNROUTED) && !unrouted.isEmpty()) {
+            if (!quotas.hasRoom(ConnectionQuotas.UNROUTED) && !unrouted.isEmpty()) {
                 oldest = unrouted.getFirst();
                 left(oldest);
             }
             unrouted.add(routed);
-            shares.add(ConnectionQuotas.UNROUTED);
+            quotas.add(ConnectionQuotas.UNROUTED);
         }
         if (oldest != null) {
             oldest.cut();
@@ -131,14 +136,14 @@ public final class ConnectionRouter {
      */
     public synchronized void adopt(RoutedConnection routed, ClientInfo clientInfo) {
         left(routed);
-        bindings.put(routed, new Binding(clientInfo, new ToMain(), 0));
-        shares.add(ConnectionQuotas.MAIN);
+        bindings.put(routed, new Binding(clientInfo, new ToMain(), /* clusterId= */ 0));
+        quotas.add(ConnectionQuotas.MAIN);
     }
 
     /**
-     * Ends a connection's wait for its keyspace, unless the replica is about to start. After a
-     * restart, hundreds of refused clients would repeat their calls, and take the processor from
-     * the starts that they wait for.
+     * Ends a connection's wait for its keyspace, unless the replica is about to start. Without that
+     * exception, hundreds of clients would be refused after a restart. They would repeat their
+     * calls, and take the processor from the starts that they wait for.
      */
     public void giveUp(RoutedConnection routed) {
         Runnable action;
@@ -158,9 +163,9 @@ public final class ConnectionRouter {
     public synchronized void left(RoutedConnection routed) {
         Binding binding = bindings.remove(routed);
         if (unrouted.remove(routed)) {
-            shares.remove(ConnectionQuotas.UNROUTED);
+            quotas.remove(ConnectionQuotas.UNROUTED);
         } else if (binding != null) {
-            shares.remove(owner(binding.verdict()));
+            quotas.remove(owner(binding.verdict()));
         }
     }
 
@@ -176,7 +181,7 @@ public final class ConnectionRouter {
         List<Runnable> actions = new ArrayList<>();
         synchronized (this) {
             RoutingRules rules = rules();
-            boolean areRulesNew = !rules.equals(reviewed);
+            boolean areRulesNew = !rules.equals(lastReviewedRules);
             Map<RoutedConnection, Binding> concerned = new LinkedHashMap<>();
             bindings.forEach((routed, binding) -> {
                 if (areRulesNew
@@ -197,17 +202,20 @@ public final class ConnectionRouter {
                 if (now.equals(binding.verdict())) {
                     bindings.put(
                             routed,
-                            new Binding(binding.clientInfo(), now, chosen(binding.clientInfo())));
+                            new Binding(
+                                    binding.clientInfo(),
+                                    now,
+                                    chosenClusterId(binding.clientInfo())));
                 } else if (waits) {
                     actions.add(bind(routed, binding.clientInfo(), now));
                 } else {
-                    // This also closes a refused connection. Its client then connects again, and is
-                    // served.
+                    // This also closes a refused connection. Its client then connects again, and
+                    // gets the new verdict.
                     left(routed);
                     actions.add(routed::cut);
                 }
             }
-            reviewed = rules;
+            lastReviewedRules = rules;
         }
         actions.forEach(Runnable::run);
     }
@@ -227,6 +235,7 @@ public final class ConnectionRouter {
                 .map(Map.Entry::getKey);
     }
 
+    /** Returns the distinct ports and names of the connections that keyspaces serve. */
     synchronized List<ClientInfo> tenants() {
         return bindings.values().stream()
                 .filter(binding -> binding.verdict() instanceof ToReplica)
@@ -236,28 +245,34 @@ public final class ConnectionRouter {
     }
 
     public synchronized int connections(long clusterId) {
-        return shares.count(clusterId);
+        return quotas.count(clusterId);
     }
 
     /** Whether {@link #bind} would refuse a further connection of a keyspace. */
     synchronized boolean isFull(long clusterId) {
-        return !shares.hasRoom(clusterId) && shares.richerThan(clusterId) == null;
+        return !quotas.hasRoom(clusterId) && quotas.richerThan(clusterId) == null;
     }
 
     private Verdict decide(RoutingRules rules, ClientInfo clientInfo, boolean mayWait) {
         return switch (rules.choose(clientInfo)) {
             case RoutingDecision.Main _ ->
-                    rules.isHeld(clientInfo)
+                    rules.isFenced(clientInfo)
                                     || (rules.mayBeTenant(clientInfo) && keyspaces.isBehind())
                             ? new Refused(Refusal.UNCONFIRMED)
                             : new ToMain();
             case RoutingDecision.Refused(Refusal why) -> new Refused(why);
             case RoutingDecision.To(Keyspace keyspace) ->
-                    decide(keyspace, rules.isHeld(clientInfo), mayWait);
+                    decide(keyspace, rules.isFenced(clientInfo), mayWait);
         };
     }
 
-    private Verdict decide(Keyspace keyspace, boolean isHeld, boolean mayWait) {
+    /**
+     * Decides on a connection for which the rules have chosen a keyspace.
+     *
+     * @param isFenced whether the connection's port or name has moved, and not all members have
+     *     confirmed that
+     */
+    private Verdict decide(Keyspace keyspace, boolean isFenced, boolean mayWait) {
         if (keyspace.state() == State.DELETED) {
             return new Refused(Refusal.DELETED);
         }
@@ -266,7 +281,7 @@ public final class ConnectionRouter {
         boolean hasEnded = replica != null && replica.end() != null;
         boolean isActive = keyspace.state() == State.ACTIVE;
         boolean isReady = replica != null && !hasEnded && keyspaces.isReady(replica);
-        if (replica != null && isReady && isActive && !isHeld) {
+        if (replica != null && isReady && isActive && !isFenced) {
             return new ToReplica(replica);
         }
         if (keyspace.isOrphan()) {
@@ -275,14 +290,14 @@ public final class ConnectionRouter {
         if (!isReady) {
             keyspaces.clientWaits(clusterId);
         }
-        // A refused client would try again only after a second or more.
+        // Prefer waiting, because a refused client would try again only after a second or more.
         if (mayWait && !hasEnded && keyspaces.trouble(clusterId) == null) {
             return new Waiting(clusterId);
         }
         if (!isActive) {
             return new Refused(Refusal.CREATING);
         }
-        if (isHeld) {
+        if (isFenced) {
             return new Refused(Refusal.UNCONFIRMED);
         }
         boolean hasOthers = keyspaces.members().members().size() > 1;
@@ -295,25 +310,25 @@ public final class ConnectionRouter {
      */
     private Runnable bind(RoutedConnection routed, ClientInfo clientInfo, Verdict wanted) {
         left(routed);
-        if (wanted instanceof Refused || shares.hasRoom(owner(wanted))) {
-            return enter(routed, clientInfo, wanted);
+        if (wanted instanceof Refused || quotas.hasRoom(owner(wanted))) {
+            return addBinding(routed, clientInfo, wanted);
         }
-        Object richer = shares.richerThan(owner(wanted));
+        Object richer = quotas.richerThan(owner(wanted));
         if (richer == null) {
-            return enter(routed, clientInfo, new Refused(Refusal.TOO_MANY_CONNECTIONS));
+            return addBinding(routed, clientInfo, new Refused(Refusal.TOO_MANY_CONNECTIONS));
         }
-        RoutedConnection ousted = connectionsOf(richer).findFirst().orElseThrow();
-        left(ousted);
-        Runnable welcome = enter(routed, clientInfo, wanted);
+        RoutedConnection displaced = connectionsOf(richer).findFirst().orElseThrow();
+        left(displaced);
+        Runnable action = addBinding(routed, clientInfo, wanted);
         return () -> {
-            ousted.cut();
-            welcome.run();
+            displaced.cut();
+            action.run();
         };
     }
 
-    private Runnable enter(RoutedConnection routed, ClientInfo clientInfo, Verdict verdict) {
-        bindings.put(routed, new Binding(clientInfo, verdict, chosen(clientInfo)));
-        shares.add(owner(verdict));
+    private Runnable addBinding(RoutedConnection routed, ClientInfo clientInfo, Verdict verdict) {
+        bindings.put(routed, new Binding(clientInfo, verdict, chosenClusterId(clientInfo)));
+        quotas.add(owner(verdict));
         if (verdict instanceof Refused) {
             unrouted.add(routed);
         }
@@ -325,7 +340,7 @@ public final class ConnectionRouter {
         };
     }
 
-    private long chosen(ClientInfo clientInfo) {
+    private long chosenClusterId(ClientInfo clientInfo) {
         return reviewedRules().choose(clientInfo) instanceof RoutingDecision.To(Keyspace keyspace)
                 ? keyspace.clusterId()
                 : 0;

@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Refuses requests whose host belongs to another store than their connection. A browser or a proxy
- * may use one connection for all names that a certificate covers. Only on the event loop.
+ * may use one connection for all names that a certificate covers. Only for the connection's event
+ * loop.
  */
 final class HostCheck {
     private static final AsciiString AUTHORITY = AsciiString.cached(":authority");
@@ -38,7 +39,8 @@ final class HostCheck {
     private final ClientInfo clientInfo;
     private final Supplier<RoutingRules> rules;
 
-    // The latest host that has passed, and by which rules. A client seldom has a second one.
+    // The latest host that has passed the check, and the rules of that time. A client seldom uses a
+    // second host.
     private @Nullable AsciiString passed;
     private @Nullable RoutingRules passedBy;
 
@@ -47,32 +49,42 @@ final class HostCheck {
         this.rules = rules;
     }
 
-    /** Checks all further requests of a connection to the member's own ports. Any thread. */
+    /**
+     * Checks all further requests of a connection to the member's own ports. Any thread may call
+     * this.
+     */
     static void add(Channel channel, ClientInfo clientInfo, Supplier<RoutingRules> rules) {
         HostCheck check = new HostCheck(clientInfo, rules);
         channel.attr(ConnectionHandler.SCREEN).set(check::screen);
         channel.attr(HttpConnection.IS_MISDIRECTED)
                 .set(request ->
-                        check.fails(request.headers().get(HttpHeaderNames.HOST, ""), false));
+                        check.isMisdirected(
+                                request.headers().get(HttpHeaderNames.HOST, ""),
+                                /* isBrowser= */ false));
     }
 
+    /**
+     * Returns a listener that refuses a misdirected HTTP/2 request, or null to let the request
+     * pass.
+     */
     @SuppressWarnings("ReferenceEquality") // the rules are replaced when they change
     private @Nullable StreamListener screen(ServerStream stream, RequestHead head) {
         AsciiString authority = head.get(AUTHORITY);
         AsciiString host = authority == null ? head.get(HttpHeaderNames.HOST) : authority;
-        RoutingRules now = rules.get();
-        if (host == null || (now == passedBy && host.equals(passed))) {
+        RoutingRules currentRules = rules.get();
+        if (host == null || (currentRules == passedBy && host.equals(passed))) {
             return null;
         }
-        if (fails(host.toString(), head.get(SENT_BY_BROWSERS) != null)) {
+        if (isMisdirected(host.toString(), head.get(SENT_BY_BROWSERS) != null)) {
             return StreamListener.refusing(stream, head, MISDIRECTED);
         }
         passed = host;
-        passedBy = now;
+        passedBy = currentRules;
         return null;
     }
 
-    private boolean fails(String host, boolean isBrowser) {
+    private boolean isMisdirected(String host, boolean isBrowser) {
+        // Cut off the port. The colons of an IPv6 address are in brackets.
         int colon = host.lastIndexOf(':');
         String name = colon > host.lastIndexOf(']') ? host.substring(0, colon) : host;
         return rules.get().isMisdirected(clientInfo, name, isBrowser);

@@ -25,8 +25,8 @@ final class OwnPorts {
     private final Map<ListenUrl, AutoCloseable> open = new HashMap<>();
     private final Map<Integer, String> troubles = new ConcurrentHashMap<>();
 
-    /** The open ports; null unless the last call has opened all of them. */
-    private @Nullable Set<Integer> followed;
+    /** The ports of the last {@link #follow}; null unless it has opened all of them. */
+    private @Nullable Set<Integer> settledPorts;
 
     OwnPorts(List<ListenUrl> clientUrls, Opener opener, Log log) {
         this.hosts = PortHosts.of(clientUrls);
@@ -34,11 +34,11 @@ final class OwnPorts {
         this.log = log;
     }
 
-    private static ListenUrl at(ListenUrl url, int port) {
+    private static ListenUrl withPort(ListenUrl url, int port) {
         String text = url.text().substring(0, url.text().lastIndexOf(':') + 1) + port;
         ListenUrl plain = url.plain();
         return new ListenUrl(
-                url.scheme(), url.host(), port, text, plain == null ? null : at(plain, port));
+                url.scheme(), url.host(), port, text, plain == null ? null : withPort(plain, port));
     }
 
     /**
@@ -47,11 +47,12 @@ final class OwnPorts {
      * @return false if a port could not be opened, which the next call tries again
      */
     synchronized boolean follow(Set<Integer> ports) {
-        // This is the usual case, because every change of a replica causes a call.
-        if (ports.equals(followed)) {
+        // This is the usual case, because every change of a replica causes a call with the same
+        // ports.
+        if (ports.equals(settledPorts)) {
             return true;
         }
-        followed = null;
+        settledPorts = null;
         for (ListenUrl url : List.copyOf(open.keySet())) {
             if (!ports.contains(url.port())) {
                 close(url);
@@ -73,14 +74,15 @@ final class OwnPorts {
                         trouble);
             }
         }
-        followed = troubles.isEmpty() ? Set.copyOf(ports) : null;
+        settledPorts = troubles.isEmpty() ? Set.copyOf(ports) : null;
         return troubles.isEmpty();
     }
 
+    /** Opens a port on each host, and returns why that has failed; null if it has succeeded. */
     private @Nullable String open(int port) {
         String trouble = hosts.isEmpty() ? "--listen-client-urls has only Unix sockets" : null;
         for (ListenUrl host : hosts) {
-            ListenUrl url = at(host, port);
+            ListenUrl url = withPort(host, port);
             try {
                 if (!open.containsKey(url)) {
                     open.put(url, opener.listen(url));

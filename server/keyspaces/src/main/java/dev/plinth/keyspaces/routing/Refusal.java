@@ -4,35 +4,39 @@ import dev.plinth.server.observability.SafeText;
 import io.grpc.Status;
 import java.util.Locale;
 
-/** Why no store serves a connection. */
+/** The reasons why a member refuses a client's connection. */
 public enum Refusal {
     /** No store has the connection's server name or port. */
     UNKNOWN_NAME,
-    /** Its certificate gives no access to the keyspace that it has chosen. */
+    /** The connection's certificate gives no access to the keyspace that it has chosen. */
     NOT_ENTITLED,
-    /** It has chosen no keyspace, and the main store does not list its certificate. */
+    /** The connection has chosen no keyspace, and the main store does not list its certificate. */
     NOT_LISTED_FOR_MAIN,
-    /** Several keyspaces list its certificate, and nothing else chooses. */
+    /** Several keyspaces list the certificate, and no port or server name chooses between them. */
     AMBIGUOUS,
-    /** Its port or name has just moved, or this member has missed changes of the catalog. */
+    /**
+     * The port or name has moved to another store and not all members have confirmed that, or this
+     * member has missed changes of the catalog.
+     */
     UNCONFIRMED,
     CREATING,
     DELETED,
     /** No member runs the keyspace. */
     NOT_RUNNING,
-    /** Another member may run it. */
+    /** The keyspace does not run on this member, but another member may run it. */
     NOT_RUNNING_HERE,
     /** The store has used up its share of this member's connections. */
     TOO_MANY_CONNECTIONS;
 
-    /** For the log and the metrics. */
+    /** Returns this reason's name in the log and the metrics. */
     public String label() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     /**
-     * Whether another member may serve the client. gRPC clients keep sending to a member that
-     * responds with errors, and avoid only one that closes the connection.
+     * Whether another member may serve the client, so that its connection should be closed. gRPC
+     * clients keep sending to a member that responds with errors, and avoid only one that closes
+     * the connection.
      */
     boolean sendsElsewhere() {
         return this == UNCONFIRMED || this == NOT_RUNNING_HERE || this == TOO_MANY_CONNECTIONS;

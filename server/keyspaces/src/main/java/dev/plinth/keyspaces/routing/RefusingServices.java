@@ -39,12 +39,14 @@ final class RefusingServices implements DispatchedHttp {
 
     /**
      * Returns the services for a refused connection. A client that merely lacks a certificate for
-     * the main store may still call the health checks. Otherwise the first client name would make
-     * an orchestrator restart all members.
+     * the main store may still call the health checks. Otherwise the health checks of an
+     * orchestrator would fail as soon as the first keyspace gets a client name, which closes the
+     * main store, and it would restart all members.
      *
-     * @param main null while the main store is not served. Calls then end with the connection
+     * @param main the main store's services; null while it is not served. A gRPC client then gets
+     *     no error, and only sees its connection end
      * @param report logs and counts the refusal. It runs at least once, unless the client only
-     *     probes
+     *     calls health checks
      */
     static Destination of(
             ClientInfo clientInfo, Refusal why, @Nullable StoreServices main, Runnable report) {
@@ -54,7 +56,8 @@ final class RefusingServices implements DispatchedHttp {
             report.run();
         }
         if (main == null || why.sendsElsewhere()) {
-            return new Destination(null, new RefusingServices(status, null, report));
+            // Offer no gRPC methods, so that a gRPC client's connection is closed.
+            return new Destination(null, new RefusingServices(status, /* probes= */ null, report));
         }
         Call.Handler refusal =
                 call -> {

@@ -4,7 +4,8 @@ import dev.plinth.keyspaces.replica.Replica;
 
 /**
  * A connection, as the {@link ConnectionRouter} sees it. It is served or refused at most once. Any
- * thread calls these methods, and {@link #cut} may overtake the others.
+ * thread may call these methods, and {@link #cut} may arrive before a call that was decided
+ * earlier.
  */
 public interface RoutedConnection {
     void serveMain();
@@ -14,8 +15,8 @@ public interface RoutedConnection {
     void refuse(ClientInfo clientInfo, Refusal why);
 
     /**
-     * Makes the connection wait, because its keyspace may be ready in a moment. It calls {@link
-     * ConnectionRouter#giveUp} after a while, and may be told to wait again.
+     * Makes the connection wait, because its keyspace may be ready in a moment. The connection
+     * calls {@link ConnectionRouter#giveUp} after a while, and may be told to wait again.
      */
     void await();
 

@@ -30,7 +30,7 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Carries out the decisions of the {@link ConnectionRouter} on sockets. Any thread. */
+/** Carries out the decisions of the {@link ConnectionRouter} on sockets. Any thread may use it. */
 final class RoutedSockets {
     /** How long a connection waits for a keyspace before the router decides again. */
     private static final long WAIT_SECONDS = 2;
@@ -52,7 +52,8 @@ final class RoutedSockets {
     private final ConnectionMemory memory;
 
     /**
-     * @param heldBytesMax what all connections but the main store's may hold besides their calls
+     * @param heldBytesMax how much memory all connections except the main store's may hold
+     *     together, besides the memory of their calls
      * @param mainMetrics filters the metrics for the main store's clients
      */
     RoutedSockets(
@@ -89,12 +90,17 @@ final class RoutedSockets {
     static ClientInfo clientInfo(Channel channel, int port) {
         RemoteIdentity tls = RemoteIdentity.of(channel);
         if (tls != null) {
-            return new ClientInfo(port, tls.serverName(), tls.commonName(), false);
+            return new ClientInfo(
+                    port, tls.serverName(), tls.commonName(), /* isPlainSocket= */ false);
         }
-        // A closed connection may have no address, so the listener tells its kind.
+        // A closed connection may have no address, so the listener's address must tell whether this
+        // is a Unix socket.
         var address = channel.parent().localAddress();
         return new ClientInfo(
-                port, "", "", address != null && !(address instanceof InetSocketAddress));
+                port,
+                /* serverName= */ "",
+                /* clientName= */ "",
+                /* isPlainSocket= */ address != null && !(address instanceof InetSocketAddress));
     }
 
     /**
@@ -116,23 +122,24 @@ final class RoutedSockets {
             public void route(Channel channel, Consumer<Destination> serve) {
                 Connection connection = connection(channel);
                 connection.serve = serve;
-                router.arrived(connection, watched(channel, port));
+                router.arrived(connection, identifyAndCheckHosts(channel, port));
                 connection.leaveOnClose();
             }
         };
     }
 
+    /** Takes over a connection that the main store served before the routing began. */
     void adopt(Channel channel) {
         Connection connection = connection(channel);
-        router.adopt(connection, watched(channel, 0));
+        router.adopt(connection, identifyAndCheckHosts(channel, /* port= */ 0));
         connection.leaveOnClose();
-        var _ = main();
+        var _ = main(); // installs the filter for the metrics
     }
 
     /**
      * Reads a connection's names. On the member's own ports, it also adds the {@link HostCheck}.
      */
-    private ClientInfo watched(Channel channel, int port) {
+    private ClientInfo identifyAndCheckHosts(Channel channel, int port) {
         ClientInfo clientInfo = clientInfo(channel, port);
         if (port == 0) {
             HostCheck.add(channel, clientInfo, router::reviewedRules);
@@ -141,8 +148,8 @@ final class RoutedSockets {
     }
 
     /**
-     * Returns the main store's services, with the filter for their metrics; null if they have not
-     * started yet.
+     * Returns the main store's services, and installs the filter for their metrics. Returns null if
+     * they have not started yet.
      */
     private @Nullable StoreServices main() {
         StoreServices main = ports.main();
@@ -211,6 +218,7 @@ final class RoutedSockets {
                 // Without keyspaces, this client would have to wait too.
                 awaitingMain.add(this);
                 var _ = channel.closeFuture().addListener(_ -> awaitingMain.remove(this));
+                // It may have become ready before this connection was added.
                 if (ports.main() != null) {
                     serveAwaitingMain();
                 }
@@ -283,7 +291,8 @@ final class RoutedSockets {
             var pending = channel.eventLoop().schedule(task, seconds, TimeUnit.SECONDS);
             ChannelFutureListener cancel = _ -> pending.cancel(false);
             var _ = channel.closeFuture().addListener(cancel);
-            // A connection may wait many times, and then stay open for days.
+            // Remove the listener afterwards, because a connection may wait many times, and then
+            // stay open for days.
             var _ = pending.addListener(_ -> channel.closeFuture().removeListener(cancel));
         }
 

@@ -6,12 +6,15 @@ import dev.plinth.keyspaces.catalog.Keyspace;
 public sealed interface RoutingDecision {
     RoutingDecision MAIN = new Main();
 
-    /** To the main store. */
+    /** The connection goes to the main store. */
     record Main() implements RoutingDecision {}
 
-    /** To a keyspace that it may use, in whatever state that is. */
+    /**
+     * The connection goes to a keyspace that admits it. The keyspace may be in any state, even
+     * deleted.
+     */
     record To(Keyspace keyspace) implements RoutingDecision {}
 
-    /** Nowhere. */
+    /** No store admits the connection. */
     record Refused(Refusal why) implements RoutingDecision {}
 }

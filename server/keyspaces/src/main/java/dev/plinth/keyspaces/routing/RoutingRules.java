@@ -18,11 +18,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the store for a connection, by one catalog. Immutable.
+ * Chooses the store for a connection, according to one version of the catalog. Immutable.
  *
- * <p>A keyspace's own port chooses it. On the member's ports the server name chooses, and otherwise
- * the certificate. Then the certificate must give access. Once keyspaces have server names, an
- * unknown server name is refused.
+ * <p>A connection to a keyspace's own port goes to that keyspace. On the member's ports, the TLS
+ * server name decides, and otherwise the <i>client name</i>, which is the common name in the
+ * certificate. The chosen store must then admit that client name. Once keyspaces have server names,
+ * an unknown server name is refused. A <i>retired</i> name is one that used to lead to a keyspace.
  */
 public final class RoutingRules {
     private static final Comparator<Keyspace> BY_STATE =
@@ -45,7 +46,8 @@ public final class RoutingRules {
      */
     public RoutingRules(Catalog catalog, Collection<String> memberUrls) {
         Set<String> liveNames = new HashSet<>();
-        // An address belongs to the active keyspace, even if its predecessor or successor has it.
+        // Active keyspaces come first, so that they get an address which a deleted keyspace, or the
+        // new one of a restore, has too.
         for (Keyspace each : catalog.keyspaces().stream().sorted(BY_STATE).toList()) {
             Address address = each.address();
             if (address.port() != 0) {
@@ -53,6 +55,8 @@ public final class RoutingRules {
             }
             address.serverNames()
                     .forEach(name -> byServerName.putIfAbsent(ClientInfo.normal(name), each));
+            // Of the keyspaces with one name, only the first live one has its client names counted.
+            // Deleted ones count only if no live one has their name.
             boolean isCurrent =
                     each.state() == State.DELETED
                             ? !liveNames.contains(each.name())
@@ -79,7 +83,7 @@ public final class RoutingRules {
         memberUrls.forEach(url -> mainServerNames.add(ClientInfo.normal(hostOf(url))));
         mainServerNames.removeAll(retiredServerNames);
         catalog.main().serverNames().forEach(name -> mainServerNames.add(ClientInfo.normal(name)));
-        mainServerNames.add("");
+        mainServerNames.add(""); // a connection without a server name
     }
 
     private static int rank(Keyspace keyspace) {
@@ -106,16 +110,17 @@ public final class RoutingRules {
     public RoutingDecision choose(ClientInfo clientInfo) {
         String client = clientInfo.clientName();
         if (clientInfo.port() != 0) {
-            return enter(byPort.get(clientInfo.port()), client);
+            return decideAccess(byPort.get(clientInfo.port()), client);
         }
         if (clientInfo.isPlainSocket()) {
-            // The file's permissions guard it. It is the way back in for a locked-out operator.
+            // The permissions of the socket's file guard it. This is the way back in for a
+            // locked-out operator.
             return RoutingDecision.MAIN;
         }
         Keyspace named = byServerName.get(clientInfo.serverName());
         if (named != null
                 || (knowsServerNames && !mainServerNames.contains(clientInfo.serverName()))) {
-            return enter(named, client);
+            return decideAccess(named, client);
         }
         if (mainClientNames.contains(client)) {
             return RoutingDecision.MAIN;
@@ -133,19 +138,19 @@ public final class RoutingRules {
     }
 
     /**
-     * Whether the port or name by which a connection chooses its store has a route fence, because
-     * not all members have confirmed its move.
+     * Whether the port or name by which a connection chooses its store serves nobody for now,
+     * because it has moved to another store and not all members have confirmed that.
      */
-    boolean isHeld(ClientInfo clientInfo) {
+    boolean isFenced(ClientInfo clientInfo) {
         if (clientInfo.port() != 0) {
-            return isHeld(ClientRoute.Kind.PORT, Integer.toString(clientInfo.port()));
+            return isFenced(ClientRoute.Kind.PORT, Integer.toString(clientInfo.port()));
         }
-        return isHeld(ClientRoute.Kind.SERVER_NAME, clientInfo.serverName())
+        return isFenced(ClientRoute.Kind.SERVER_NAME, clientInfo.serverName())
                 || (!byServerName.containsKey(clientInfo.serverName())
-                        && isHeld(ClientRoute.Kind.CLIENT_NAME, clientInfo.clientName()));
+                        && isFenced(ClientRoute.Kind.CLIENT_NAME, clientInfo.clientName()));
     }
 
-    private boolean isHeld(ClientRoute.Kind kind, String name) {
+    private boolean isFenced(ClientRoute.Kind kind, String name) {
         return fences.contains(new ClientRoute(kind, name).key());
     }
 
@@ -159,15 +164,17 @@ public final class RoutingRules {
     }
 
     /**
-     * Whether a request's host would have led its connection elsewhere. Only the names of keyspaces
-     * count, because a client may dial a member or a balancer, and give TLS a keyspace's name.
+     * Whether a request's host would have led its connection elsewhere. Only hosts that are server
+     * names of keyspaces count. Other hosts prove nothing, because a client may dial a member or a
+     * load balancer, and still send a keyspace's server name in its TLS handshake.
      *
-     * @param isBrowser whether a browser has sent the request. A browser always gives TLS the host
-     *     that it dials, so all its hosts count
+     * @param isBrowser whether a browser has sent the request. A browser always sends the host that
+     *     it dials as the server name, so all its hosts count
      */
     boolean isMisdirected(ClientInfo clientInfo, String host, boolean isBrowser) {
         ClientInfo meant =
-                new ClientInfo(0, host, clientInfo.clientName(), clientInfo.isPlainSocket());
+                new ClientInfo(
+                        /* port= */ 0, host, clientInfo.clientName(), clientInfo.isPlainSocket());
         String name = meant.serverName();
         boolean isOfKeyspace =
                 byServerName.containsKey(name)
@@ -180,7 +187,7 @@ public final class RoutingRules {
         return guardsMain;
     }
 
-    private RoutingDecision enter(@Nullable Keyspace keyspace, String client) {
+    private RoutingDecision decideAccess(@Nullable Keyspace keyspace, String client) {
         if (keyspace == null) {
             return new RoutingDecision.Refused(Refusal.UNKNOWN_NAME);
         }
@@ -197,8 +204,8 @@ public final class RoutingRules {
 
     /**
      * Chooses among the keyspaces that list a client name. A keyspace without a port or server name
-     * goes first, since nothing else leads to it. It does so even when it is deleted, or its
-     * clients would move on to their other keyspace.
+     * goes first, since nothing else leads to it. It does so even when it is deleted, because its
+     * clients would otherwise end up in another keyspace that lists them.
      */
     private static RoutingDecision oneOf(List<Keyspace> listing) {
         List<Keyspace> unaddressed =
@@ -208,6 +215,7 @@ public final class RoutingRules {
                                         && each.address().serverNames().isEmpty())
                         .toList();
         List<Keyspace> candidates = unaddressed.isEmpty() ? listing : unaddressed;
+        // Deleted keyspaces are last in the list, so this checks for a second live one.
         return candidates.size() > 1 && candidates.get(1).state() != State.DELETED
                 ? new RoutingDecision.Refused(Refusal.AMBIGUOUS)
                 : new RoutingDecision.To(candidates.getFirst());

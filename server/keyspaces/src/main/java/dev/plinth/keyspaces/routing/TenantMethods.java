@@ -20,8 +20,8 @@ import java.util.stream.Stream;
 
 /**
  * Lists the gRPC methods that a keyspace serves: those that concern only the keyspace in which they
- * are called. All others are refused even to its root, so a new service is closed to tenants until
- * somebody lists it here.
+ * are called. All others are refused, even to the keyspace's root user. So a new service is closed
+ * to the clients of keyspaces until somebody lists it here.
  */
 final class TenantMethods {
     private static final Set<String> SERVICES =

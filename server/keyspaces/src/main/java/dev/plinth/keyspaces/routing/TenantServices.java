@@ -8,8 +8,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A replica's services for its clients. They are built at their first use, and have timers only
- * while a client is connected. Thread-safe.
+ * Holds the gRPC and HTTP services that a keyspace's replica offers its clients. They are built at
+ * their first use, and have timers only while a client is connected. Thread-safe.
  */
 final class TenantServices {
     private final Replica replica;
@@ -23,6 +23,7 @@ final class TenantServices {
         this.ports = ports;
     }
 
+    /** Whether these are the services of this very replica, and not of an earlier start of it. */
     boolean areOf(@Nullable Replica other) {
         return replica.equals(other);
     }

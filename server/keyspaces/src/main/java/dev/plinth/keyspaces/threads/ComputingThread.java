@@ -6,13 +6,18 @@ import java.util.function.DoubleSupplier;
 import java.util.function.LongConsumer;
 
 /**
- * A thread for hashes, defragmentations and {@code du}. Any number of keyspaces may run one, so
- * each pauses in proportion to their number, and together they take no more cores than a few would.
+ * A thread for hashes, defragmentations and {@code du}. Any number of keyspaces may run such a
+ * thread. So each thread pauses in proportion to their number, and together they take no more cores
+ * than a few threads would.
  */
 final class ComputingThread extends Thread implements Paced {
+    /** The thread works for at least this long between two pauses. */
     private static final long BURST_NANOS_MIN = 2_000_000;
 
-    /** A longer time since the last pause was mostly spent waiting, or idle. */
+    /**
+     * At most this much of the time since the last pause counts as work. A longer time was mostly
+     * spent waiting, or idle.
+     */
     private static final long BURST_NANOS_MAX = 10_000_000;
 
     private final DoubleSupplier load;
@@ -21,8 +26,9 @@ final class ComputingThread extends Thread implements Paced {
     private long beginNanos;
 
     /**
-     * @param load how many such threads work for each core that they may use
-     * @param pause waits for so many nanoseconds, or until an interrupt
+     * @param load returns the number of such threads that are working, divided by the number of
+     *     cores that they may use
+     * @param pause waits for the given nanoseconds, or until an interrupt
      */
     ComputingThread(Runnable work, DoubleSupplier load, Clock clock, LongConsumer pause) {
         super(work, "shared-compute");

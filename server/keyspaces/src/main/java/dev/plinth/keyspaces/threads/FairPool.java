@@ -20,13 +20,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Threads that divide their time between keyspaces. Each keyspace has a {@link Share}, and the next
- * task comes from the share that has used the least time. An idle share gets no credit for its idle
- * time, but it is ahead of the busy ones when it returns.
+ * A pool of threads that divide their time between keyspaces. Each keyspace has a {@link Share},
+ * and the next task comes from the share that has used the least time. An idle share gets no credit
+ * for its idle time, but it is ahead of the busy ones when it returns.
  *
- * <p>Nobody can interrupt a task. So one that runs for long no longer counts against the pool's
- * width, and another thread takes its place. Threads start when they are needed, and end when they
- * have been idle for a while. One lock guards everything.
+ * <p>A task cannot be preempted. So a task that runs for long counts as <i>stuck</i>. It no longer
+ * counts against the pool's <i>width</i>, the number of tasks that run at a time, and another
+ * thread takes its place. Threads start when they are needed, and end when they have been idle for
+ * a while. One lock guards everything.
  */
 final class FairPool implements AutoCloseable {
     private static final long IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
@@ -35,7 +36,7 @@ final class FairPool implements AutoCloseable {
     static final long ENDLESS_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
-     * When so many shares wait, the pool is crowded, and slow tasks are probably waiting for a
+     * When this many shares wait, the pool is crowded, and slow tasks are probably waiting for a
      * core. Further threads would only take time from the event loops and the main store. So for
      * {@link #CROWD_NANOS}, only tasks that have run for {@link #ENDLESS_NANOS} count as stuck.
      * This does not apply to a share that runs several tasks, because one keyspace could then fill
@@ -47,7 +48,7 @@ final class FairPool implements AutoCloseable {
 
     /**
      * @param width how many tasks run at a time, besides those that are stuck
-     * @param threadsMax how many run at most, with those
+     * @param threadsMax how many tasks run at most, including those that are stuck
      * @param stuckNanos after how long a task counts as stuck
      * @param servesEveryShare whether a share that runs no task gets a thread beyond {@code
      *     threadsMax}, while the running tasks have lasted for {@link #ENDLESS_NANOS}
@@ -61,7 +62,10 @@ final class FairPool implements AutoCloseable {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition taskEnded = lock.newCondition();
 
-    /** The shares that have a task and may start it. Their keys change only outside of this set. */
+    /**
+     * The shares that have a task and may start it. A share must be taken out of this set before
+     * its {@code usedNanos} or {@code arrival} changes.
+     */
     private final TreeSet<Share> ready =
             new TreeSet<>(
                     Comparator.<Share>comparingLong(share -> share.usedNanos)
@@ -69,17 +73,21 @@ final class FairPool implements AutoCloseable {
 
     private final List<Worker> busy = new ArrayList<>();
 
-    /** The last one to finish comes first, so that the others can end. */
+    /**
+     * The idle workers. The last to finish a task gets the next one, so that the others can time
+     * out and end.
+     */
     private final ArrayDeque<Worker> idle = new ArrayDeque<>();
 
     /**
-     * The highest used time of a share that has got a thread. A returning share starts from here.
+     * The highest used time of a share that has got a thread. A share that was idle starts again
+     * from at least this value.
      */
     private long floorNanos;
 
     private long arrivals;
     private long crowdedUntilNanos;
-    private boolean isCheckPlanned;
+    private boolean isDispatchScheduled;
     private boolean isClosed;
 
     FairPool(Limits limits, ThreadFactory threads, ScheduledExecutorService alarms, Clock clock) {
@@ -90,7 +98,7 @@ final class FairPool implements AutoCloseable {
         this.crowdedUntilNanos = clock.monotonicNanos();
     }
 
-    /** One keyspace's tasks. They start in their order. */
+    /** One keyspace's tasks. They start in the order in which they were added. */
     final class Share implements Executor {
         private final int runningMax;
         private final int waitingMax;
@@ -99,14 +107,17 @@ final class FairPool implements AutoCloseable {
         private long usedNanos;
         private long lastTaskNanos;
 
-        /** When it became ready, which orders shares with equal times; 0 while it is not ready. */
+        /**
+         * A sequence number from when it became ready, which orders shares with equal times; 0
+         * while it is not ready.
+         */
         private long arrival;
 
         private int running;
         private boolean isCancelled;
 
         /**
-         * @param waitingMax further tasks are rejected
+         * @param waitingMax how many tasks may wait; further tasks are rejected
          * @param onFault gets what a task throws
          */
         Share(int runningMax, int waitingMax, Consumer<Throwable> onFault) {
@@ -126,7 +137,7 @@ final class FairPool implements AutoCloseable {
                     throw new RejectedExecutionException(waitingMax + " tasks are waiting");
                 }
                 tasks.add(task);
-                enter();
+                joinReady();
                 dispatch();
             } finally {
                 lock.unlock();
@@ -139,7 +150,7 @@ final class FairPool implements AutoCloseable {
             lock.lock();
             try {
                 isCancelled = true;
-                leave();
+                leaveReady();
                 dropped = List.copyOf(tasks);
                 tasks.clear();
                 for (Worker worker : busy) {
@@ -166,7 +177,10 @@ final class FairPool implements AutoCloseable {
             }
         }
 
-        /** Returns whether no task runs any more. */
+        /**
+         * Waits for the running tasks after {@link #cancel}, and returns whether all have ended in
+         * time.
+         */
         boolean awaitEnd(long timeoutNanos) throws InterruptedException {
             lock.lock();
             try {
@@ -181,7 +195,7 @@ final class FairPool implements AutoCloseable {
         }
 
         /** Adds this share to the ready ones, if it has a task and may start it. */
-        private void enter() {
+        private void joinReady() {
             if (arrival == 0 && !tasks.isEmpty() && running < runningMax) {
                 usedNanos = Math.max(usedNanos, floorNanos);
                 arrival = ++arrivals;
@@ -189,7 +203,7 @@ final class FairPool implements AutoCloseable {
             }
         }
 
-        private void leave() {
+        private void leaveReady() {
             if (arrival != 0) {
                 ready.remove(this);
                 arrival = 0;
@@ -225,7 +239,8 @@ final class FairPool implements AutoCloseable {
                 try {
                     leftNanos = assigned.awaitNanos(leftNanos);
                 } catch (InterruptedException _) {
-                    // It was meant for a task that has been assigned but has not begun.
+                    // The interrupt is meant for a task that has been assigned but has not begun,
+                    // so keep it for that task.
                     Thread.currentThread().interrupt();
                     break;
                 }
@@ -245,13 +260,14 @@ final class FairPool implements AutoCloseable {
         }
 
         private void finish(Share owner) {
-            // Interrupts are sent under the lock, so none reaches another keyspace's task.
+            // Clear the interrupt. Interrupts are sent under the lock, so none reaches another
+            // keyspace's task.
             var _ = Thread.interrupted();
-            owner.leave();
+            owner.leaveReady();
             owner.lastTaskNanos = clock.monotonicNanos() - beginNanos;
             owner.usedNanos += owner.lastTaskNanos - advanceNanos;
             owner.running--;
-            owner.enter();
+            owner.joinReady();
             if (owner.isCancelled) {
                 taskEnded.signalAll();
             }
@@ -263,16 +279,17 @@ final class FairPool implements AutoCloseable {
         }
 
         private void assign(Share owner, long nowNanos) {
-            owner.leave();
+            owner.leaveReady();
             floorNanos = Math.max(floorNanos, owner.usedNanos);
             share = owner;
             task = owner.tasks.remove();
             beginNanos = nowNanos;
-            // Without a charge in advance, one share would take every thread that becomes free.
+            // Charge the duration of the share's last task in advance; finish corrects that.
+            // Otherwise one share would take every thread that becomes free.
             advanceNanos = owner.lastTaskNanos;
             owner.usedNanos += advanceNanos;
             owner.running++;
-            owner.enter();
+            owner.joinReady();
             busy.add(this);
             assigned.signal();
         }
@@ -296,13 +313,15 @@ final class FairPool implements AutoCloseable {
             boolean isCrowded = now - crowdedUntilNanos < 0;
             boolean hasRoom = hasRoom(now, isFull, isCrowded);
             if (hasRoom && idle.isEmpty() && ThreadScheduling.isInBackground()) {
-                // A new thread would inherit the low priority, and could never raise it again.
+                // A new thread would inherit this thread's low priority, and could never raise it.
+                // So let the alarms' thread start it.
                 alarms.execute(this::dispatchAgain);
                 return;
             }
             Worker worker = !hasRoom ? null : idle.isEmpty() ? newWorker() : idle.pop();
             if (worker == null) {
-                planCheck(Math.max(limits.stuckNanos(), isCrowded ? ENDLESS_NANOS / 4 : 0));
+                // Look again later, when a running task may have become stuck.
+                scheduleDispatch(Math.max(limits.stuckNanos(), isCrowded ? ENDLESS_NANOS / 4 : 0));
                 return;
             }
             worker.assign(next, now);
@@ -313,17 +332,20 @@ final class FairPool implements AutoCloseable {
         return ready.stream().filter(share -> share.running == 0).findFirst().orElse(null);
     }
 
-    /** Whether fewer tasks than the pool's width are running without being stuck. */
+    /**
+     * Whether fewer tasks than the pool's width are running without being stuck. See {@link Limits}
+     * and {@link #CROWD} for the cases in which a task is stuck only after {@link #ENDLESS_NANOS}.
+     */
     private boolean hasRoom(long nowNanos, boolean isFull, boolean isCrowded) {
-        int moving = 0;
+        int notStuck = 0;
         for (int i = 0; i < busy.size(); i++) {
             Worker worker = busy.get(i);
             boolean mustBeEndless =
                     isFull || (isCrowded && Objects.requireNonNull(worker.share).running == 1);
             long stuckNanos = Math.max(limits.stuckNanos(), mustBeEndless ? ENDLESS_NANOS : 0);
-            moving += nowNanos - worker.beginNanos < stuckNanos ? 1 : 0;
+            notStuck += nowNanos - worker.beginNanos < stuckNanos ? 1 : 0;
         }
-        return moving < limits.width();
+        return notStuck < limits.width();
     }
 
     private @Nullable Worker newWorker() {
@@ -337,17 +359,17 @@ final class FairPool implements AutoCloseable {
         }
     }
 
-    private void planCheck(long nanos) {
-        if (!isCheckPlanned) {
-            isCheckPlanned = true;
-            var _ = alarms.schedule(this::check, nanos, TimeUnit.NANOSECONDS);
+    private void scheduleDispatch(long nanos) {
+        if (!isDispatchScheduled) {
+            isDispatchScheduled = true;
+            var _ = alarms.schedule(this::runScheduledDispatch, nanos, TimeUnit.NANOSECONDS);
         }
     }
 
-    private void check() {
+    private void runScheduledDispatch() {
         lock.lock();
         try {
-            isCheckPlanned = false;
+            isDispatchScheduled = false;
             dispatch();
         } finally {
             lock.unlock();
@@ -373,7 +395,7 @@ final class FairPool implements AutoCloseable {
         }
     }
 
-    /** Starts no more tasks. Each thread ends after its current one. */
+    /** Starts no more tasks. Each thread ends after its current task. */
     @Override
     public void close() {
         lock.lock();

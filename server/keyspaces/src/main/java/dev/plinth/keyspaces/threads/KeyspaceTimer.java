@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * to the keyspace's share of a pool, so a task that blocks delays no other keyspace.
  */
 final class KeyspaceTimer extends AbstractExecutorService implements ScheduledExecutorService {
+    /** Longer delays and periods are cut to this, so that sums of times do not overflow. */
     private static final long DELAY_NANOS_MAX = Long.MAX_VALUE / 4;
 
     private final FairPool.Share share;
@@ -30,7 +31,7 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
     private volatile boolean isShutdown;
 
     /**
-     * @param share runs one task at a time
+     * @param share the keyspace's share of a pool, which must run only one task at a time
      */
     KeyspaceTimer(FairPool.Share share, ScheduledExecutorService alarms, Clock clock) {
         this.share = share;
@@ -40,7 +41,7 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
 
     private final class Timed<V extends @Nullable Object> extends FutureTask<V>
             implements ScheduledFuture<V> {
-        /** 0 for a task that runs once. */
+        /** The time between runs; 0 for a task that runs once. */
         private final long periodNanos;
 
         private final boolean hasFixedRate;
@@ -95,7 +96,8 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
 
     private <V extends @Nullable Object> ScheduledFuture<V> plan(Timed<V> task, long delayNanos) {
         pending.add(task);
-        // After the line above, so that either this method or the shutdown cancels the task.
+        // Check only after adding the task, so that either this method or the shutdown cancels the
+        // task.
         if (isShutdown) {
             task.cancel(false);
             throw new RejectedExecutionException("the keyspace has stopped");
@@ -120,19 +122,21 @@ final class KeyspaceTimer extends AbstractExecutorService implements ScheduledEx
     @Override
     public <V extends @Nullable Object> ScheduledFuture<V> schedule(
             Callable<V> work, long delay, TimeUnit unit) {
-        return plan(new Timed<>(work, 0, false), unit.toNanos(delay));
+        return plan(
+                new Timed<>(work, /* periodNanos= */ 0, /* hasFixedRate= */ false),
+                unit.toNanos(delay));
     }
 
     @Override
     public ScheduledFuture<?> scheduleAtFixedRate(
             Runnable work, long first, long period, TimeUnit unit) {
-        return repeat(work, unit.toNanos(first), unit.toNanos(period), true);
+        return repeat(work, unit.toNanos(first), unit.toNanos(period), /* hasFixedRate= */ true);
     }
 
     @Override
     public ScheduledFuture<?> scheduleWithFixedDelay(
             Runnable work, long first, long delay, TimeUnit unit) {
-        return repeat(work, unit.toNanos(first), unit.toNanos(delay), false);
+        return repeat(work, unit.toNanos(first), unit.toNanos(delay), /* hasFixedRate= */ false);
     }
 
     @Override

@@ -15,13 +15,13 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs an agent as tasks of a pool. A sleeping agent has no task, and at most one alarm, which is a
- * timer that wakes it.
+ * Runs an agent, which is a loop such as a replica's raft loop, as tasks of a pool. A sleeping
+ * agent has no task, and at most one alarm, which is a timer that wakes it.
  *
  * <p>Only the thread that changes the state to {@code QUEUED} adds a task, so there is never more
  * than one. Wake-ups cannot be lost: a task sets {@code RUNNING} before it looks for work, and
- * producers add their work before they read the state. A producer that finds {@code RUNNING} leaves
- * {@code WOKEN}, which keeps the task from going to sleep.
+ * producers add their work before they read the state. A producer that finds {@code RUNNING}
+ * changes it to {@code WOKEN}, which keeps the task from going to sleep.
  */
 final class PooledAgent implements AgentRunner.Driver {
     /** After this long, an agent that has more work lets the other keyspaces go first. */
@@ -30,7 +30,7 @@ final class PooledAgent implements AgentRunner.Driver {
     /** Longer pauses mean "never", and would overflow. */
     private static final long PAUSE_NANOS_MAX = Long.MAX_VALUE / 4;
 
-    /** How long an agent that may be late waits for its turn at most. */
+    /** The longest wait for the alarm of an agent that {@linkplain Agent#mayBeLate may be late}. */
     static final long LATE_NANOS_MAX = TimeUnit.SECONDS.toNanos(4);
 
     private enum State {
@@ -61,7 +61,8 @@ final class PooledAgent implements AgentRunner.Driver {
     private long alarmNanos;
 
     /**
-     * @param background gets the turns for {@linkplain Agent#hasLongWork long work}
+     * @param background the pool that runs the agent instead of {@code pool} while it has
+     *     {@linkplain Agent#hasLongWork long work}
      * @param lateTurns delays the alarms of an agent that {@linkplain Agent#mayBeLate may be late}
      */
     PooledAgent(
@@ -109,7 +110,7 @@ final class PooledAgent implements AgentRunner.Driver {
         try {
             (agent.hasLongWork() ? background : pool).execute(task);
         } catch (RejectedExecutionException _) {
-            // The keyspace has stopped. The state stays, so nobody tries again.
+            // The keyspace has stopped. The state stays QUEUED, so nobody tries again.
         }
     }
 
@@ -132,7 +133,10 @@ final class PooledAgent implements AgentRunner.Driver {
         }
     }
 
-    /** Returns false if the slice has ended first. */
+    /**
+     * Runs the agent until it has no work, and then sets its alarm. Returns false if it was cut
+     * short, because its time slice has ended or it must stop.
+     */
     private boolean workUntilIdle() {
         long beginNanos = clock.monotonicNanos();
         while (agent.doWork() > 0) {
@@ -150,8 +154,8 @@ final class PooledAgent implements AgentRunner.Driver {
     }
 
     /**
-     * Arranges a turn after this pause. An earlier alarm stays: a needless turn costs less than a
-     * new alarm after every turn.
+     * Arranges a turn after this pause. An existing alarm stays unless the new one is due clearly
+     * sooner, because a needless turn costs less than a new alarm after every turn.
      */
     private synchronized void setAlarm(long pauseNanos) {
         long now = clock.monotonicNanos();
@@ -159,8 +163,8 @@ final class PooledAgent implements AgentRunner.Driver {
         if (alarm == null || dueNanos - alarmNanos < -SLICE_NANOS / 4) {
             cancelAlarm();
             alarmNanos = dueNanos;
-            boolean isBooked = agent.mayBeLate() && pauseNanos < LATE_NANOS_MAX;
-            long waitNanos = isBooked ? Math.max(pauseNanos, lateTurns.book(now)) : pauseNanos;
+            boolean mayDelay = agent.mayBeLate() && pauseNanos < LATE_NANOS_MAX;
+            long waitNanos = mayDelay ? Math.max(pauseNanos, lateTurns.book(now)) : pauseNanos;
             alarm = alarms.schedule(() -> ring(dueNanos), waitNanos, TimeUnit.NANOSECONDS);
         }
     }

@@ -13,8 +13,10 @@ public interface ReplicaThreads {
     /**
      * Returns the executors and the agent runner for one more replica.
      *
-     * @param parts cancels its tasks and timers, and waits for those that run
-     * @param onFailure is told when one of its agents throws. None of them has another turn then
+     * @param parts the replica's parts. Closing them cancels its tasks and timers, and waits for
+     *     those that run
+     * @param onFailure is told when one of its agents throws. After that, none of its agents runs
+     *     again
      */
     MemberThreads open(RunningParts parts, AgentThread.FailureHandler onFailure, Log log);
 }

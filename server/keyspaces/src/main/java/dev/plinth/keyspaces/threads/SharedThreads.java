@@ -28,18 +28,21 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
 
 /**
- * The thread pools that all replicas of a member share. Each kind of work has its own, so raft
- * never waits behind a disk, and no turn waits for one that cannot get a thread. The main store has
- * other threads.
+ * The thread pools that all replicas of a member share. Each kind of work has its own pool. So raft
+ * never waits behind work for the disk, and a task never occupies the thread that the work it waits
+ * for would need. The main store has other threads.
  */
 public final class SharedThreads implements ReplicaThreads, AutoCloseable {
-    private static final long MILLI = 1_000_000;
+    private static final long NANOS_PER_MILLI = 1_000_000;
     private static final int UNLIMITED = Integer.MAX_VALUE;
 
     /** A disk finishes this many syncs in little more time than one. */
     private static final int SYNCS_AT_ONCE = 16;
 
-    /** So many threads of a pool can be stuck before the other keyspaces notice. */
+    /**
+     * This many threads of a pool can be stuck in long tasks before the other keyspaces have to
+     * wait.
+     */
     private static final int SPARE_THREADS = 48;
 
     /**
@@ -56,12 +59,13 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private static final int SOCKET_TASKS_MAX = 16;
 
     /**
-     * How many timed flushes may begin in a second. A flush of one change costs more than the call
-     * that made it, so hundreds of keyspaces flush less often, and more at a time.
+     * How many timed flushes may begin in a second, for each core. A flush of one change costs more
+     * than the call that made it, so with hundreds of keyspaces, each flushes less often and writes
+     * more each time.
      */
     private static final int LATE_TURNS_PER_CORE = 25;
 
-    private static final long END_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
+    private static final long STOP_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
 
     private final Iterable<EventExecutor> sockets;
     private final Clock clock;
@@ -69,7 +73,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private final int halfOfCores;
     private final ScheduledThreadPoolExecutor alarms;
     private final TimerBudget lateTurns;
-    private final List<FairPool> all = new ArrayList<>();
+    private final List<FairPool> allPools = new ArrayList<>();
     private final Map<AgentRunner.Work, FairPool> agents = new EnumMap<>(AgentRunner.Work.class);
     private final FairPool reads;
     private final FairPool deliveries;
@@ -79,7 +83,7 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
     private final FairPool transfers;
 
     /**
-     * Starts only the thread for alarms.
+     * Creates the pools. Only the thread for alarms, which runs all timers, starts now.
      *
      * @param sockets the event loops, which run raft's turns when they bring it work
      */
@@ -88,7 +92,9 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         this.clock = clock;
         cores = Math.max(2, processors);
         halfOfCores = cores / 2;
-        alarms = new ScheduledThreadPoolExecutor(1, threads("alarm", ThreadScheduling::urgently));
+        alarms =
+                new ScheduledThreadPoolExecutor(
+                        1, threadFactory("alarm", ThreadScheduling::urgently));
         alarms.setRemoveOnCancelPolicy(true);
         alarms.prestartCoreThread();
         lateTurns =
@@ -100,25 +106,47 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         int syncs = Math.max(cores, SYNCS_AT_ONCE);
         // Raft never blocks, and the log waits only for the disk. If their turns take long, more
         // threads would harm.
-        agents.put(AgentRunner.Work.RAFT, urgent("raft", capped(cores, 2 * cores, 20)));
-        agents.put(AgentRunner.Work.LOG, urgent("wal", capped(syncs, syncs + SPARE_THREADS, 50)));
-        agents.put(AgentRunner.Work.APPLY, urgent("apply", growing(cores, SPARE_THREADS, 4)));
         agents.put(
-                AgentRunner.Work.COMMIT, background("commit", growing(cores, SPARE_THREADS, 25)));
-        agents.put(AgentRunner.Work.UPKEEP, patient("upkeep", growing(cores, SPARE_THREADS, 25)));
-        reads = urgent("read", growing(cores, SPARE_THREADS, 4));
-        deliveries = urgent("watch", growing(cores, SPARE_THREADS, 4));
-        timers = urgent("timer", growing(1, SPARE_THREADS, 4));
-        // These only compute, and one can take minutes. So they pause when there are many.
+                AgentRunner.Work.RAFT,
+                shortSlicePool("raft", capped(cores, 2 * cores, /* stuckMillis= */ 20)));
+        agents.put(
+                AgentRunner.Work.LOG,
+                shortSlicePool("wal", capped(syncs, syncs + SPARE_THREADS, /* stuckMillis= */ 50)));
+        agents.put(
+                AgentRunner.Work.APPLY,
+                shortSlicePool("apply", growing(cores, SPARE_THREADS, /* stuckMillis= */ 4)));
+        agents.put(
+                AgentRunner.Work.COMMIT,
+                backgroundPool("commit", growing(cores, SPARE_THREADS, /* stuckMillis= */ 25)));
+        agents.put(
+                AgentRunner.Work.UPKEEP,
+                longSlicePool("upkeep", growing(cores, SPARE_THREADS, /* stuckMillis= */ 25)));
+        reads = shortSlicePool("read", growing(cores, SPARE_THREADS, /* stuckMillis= */ 4));
+        deliveries = shortSlicePool("watch", growing(cores, SPARE_THREADS, /* stuckMillis= */ 4));
+        timers =
+                shortSlicePool(
+                        "timer", growing(/* width= */ 1, SPARE_THREADS, /* stuckMillis= */ 4));
+        // These tasks only compute, and one can take minutes. So their threads pause when there are
+        // many.
         computations =
-                pool(growing(halfOfCores, cores + halfOfCores + 4, 100), this::computingThread);
-        // A check takes about a second at most, and then the next keyspace has its turn.
-        passwords = patient("login", capped(halfOfCores, cores + 1, 200));
-        transfers = background("transfer", growing(SYNCS_AT_ONCE, SPARE_TRANSFERS, 5));
+                pool(
+                        growing(halfOfCores, cores + halfOfCores + 4, /* stuckMillis= */ 100),
+                        this::computingThread);
+        // Checking a password takes about a second at most, and then the next keyspace has its
+        // turn.
+        passwords = longSlicePool("login", capped(halfOfCores, cores + 1, /* stuckMillis= */ 200));
+        transfers =
+                backgroundPool(
+                        "transfer", growing(SYNCS_AT_ONCE, SPARE_TRANSFERS, /* stuckMillis= */ 5));
     }
 
+    /**
+     * Returns limits with a fixed maximum of threads. {@code width} tasks run at a time, not
+     * counting those that have run for {@code stuckMillis}.
+     */
     private static FairPool.Limits capped(int width, int threadsMax, long stuckMillis) {
-        return new FairPool.Limits(width, threadsMax, stuckMillis * MILLI, false);
+        return new FairPool.Limits(
+                width, threadsMax, stuckMillis * NANOS_PER_MILLI, /* servesEveryShare= */ false);
     }
 
     /**
@@ -126,23 +154,28 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
      * long as it likes.
      */
     private static FairPool.Limits growing(int width, int spare, long stuckMillis) {
-        return new FairPool.Limits(width, width + spare, stuckMillis * MILLI, true);
+        return new FairPool.Limits(
+                width, width + spare, stuckMillis * NANOS_PER_MILLI, /* servesEveryShare= */ true);
     }
 
-    private FairPool urgent(String name, FairPool.Limits limits) {
-        return pool(limits, threads(name, ThreadScheduling::urgently));
+    /**
+     * Creates a pool for work that calls wait for. Its threads ask Linux for short time slices, so
+     * that they interrupt other work.
+     */
+    private FairPool shortSlicePool(String name, FairPool.Limits limits) {
+        return pool(limits, threadFactory(name, ThreadScheduling::urgently));
     }
 
-    private FairPool patient(String name, FairPool.Limits limits) {
-        return pool(limits, threads(name, ThreadScheduling::patiently));
+    private FairPool longSlicePool(String name, FairPool.Limits limits) {
+        return pool(limits, threadFactory(name, ThreadScheduling::patiently));
     }
 
     /**
      * Creates a pool with a low priority. One keyspace's flushes, compactions and snapshots must
      * give way to the others' calls.
      */
-    private FairPool background(String name, FairPool.Limits limits) {
-        return pool(limits, threads(name, ThreadScheduling::inBackground));
+    private FairPool backgroundPool(String name, FairPool.Limits limits) {
+        return pool(limits, threadFactory(name, ThreadScheduling::inBackground));
     }
 
     private Thread computingThread(Runnable work) {
@@ -155,38 +188,38 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
 
     private FairPool pool(FairPool.Limits limits, ThreadFactory threads) {
         FairPool pool = new FairPool(limits, threads, alarms, clock);
-        all.add(pool);
+        allPools.add(pool);
         return pool;
     }
 
-    private static ThreadFactory threads(String name, UnaryOperator<Runnable> slice) {
+    private static ThreadFactory threadFactory(String name, UnaryOperator<Runnable> withPriority) {
         ThreadFactory named =
                 Thread.ofPlatform().daemon().name("shared-" + name + "-", 0).factory();
-        return work -> named.newThread(slice.apply(work));
+        return work -> named.newThread(withPriority.apply(work));
     }
 
     @Override
     public MemberThreads open(RunningParts parts, AgentThread.FailureHandler onFailure, Log log) {
-        Tenant tenant = new Tenant(onFailure, log);
-        parts.onClose("tasks", tenant::stop);
+        ReplicaShares replica = new ReplicaShares(onFailure, log);
+        parts.onClose("tasks", replica::stop);
         CallThreads calls =
                 new CallThreads(
-                        tenant.share(reads, cores, UNLIMITED),
-                        tenant.share(deliveries, cores, UNLIMITED),
+                        replica.share(reads, cores, UNLIMITED),
+                        replica.share(deliveries, cores, UNLIMITED),
                         new Semaphore(halfOfCores, true),
-                        tenant.background,
-                        tenant.share(computations, Math.max(2, halfOfCores), UNLIMITED),
-                        tenant.timer);
+                        replica.background,
+                        replica.share(computations, Math.max(2, halfOfCores), UNLIMITED),
+                        replica.timer);
         return new MemberThreads(
-                tenant.share(passwords, halfOfCores, ThreadPools.PASSWORDS_WAITING_MAX),
-                tenant.share(transfers, SYNCS_AT_ONCE, UNLIMITED),
+                replica.share(passwords, halfOfCores, ThreadPools.PASSWORDS_WAITING_MAX),
+                replica.share(transfers, SYNCS_AT_ONCE, UNLIMITED),
                 () -> calls,
-                tenant,
+                replica,
                 sockets);
     }
 
     /** One replica's shares of the pools. */
-    private final class Tenant implements AgentRunner {
+    private final class ReplicaShares implements AgentRunner {
         private final AgentThread.FailureHandler onFailure;
         private final Log log;
         private final List<FairPool.Share> shares = new ArrayList<>();
@@ -195,11 +228,11 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         private final KeyspaceTimer timer;
         private volatile boolean hasFailed;
 
-        Tenant(AgentThread.FailureHandler onFailure, Log log) {
+        ReplicaShares(AgentThread.FailureHandler onFailure, Log log) {
             this.onFailure = onFailure;
             this.log = log;
             agents.forEach((work, pool) -> turns.put(work, share(pool, UNLIMITED, UNLIMITED)));
-            timer = new KeyspaceTimer(share(timers, 1, UNLIMITED), alarms, clock);
+            timer = new KeyspaceTimer(share(timers, /* runningMax= */ 1, UNLIMITED), alarms, clock);
         }
 
         FairPool.Share share(FairPool pool, int runningMax, int waitingMax) {
@@ -245,8 +278,8 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
             timer.shutdown();
             background.shutdownNow();
             shares.forEach(FairPool.Share::cancel);
-            long endNanos = clock.monotonicNanos() + END_NANOS_MAX;
-            boolean hasEnded = background.awaitTermination(END_NANOS_MAX, TimeUnit.NANOSECONDS);
+            long endNanos = clock.monotonicNanos() + STOP_NANOS_MAX;
+            boolean hasEnded = background.awaitTermination(STOP_NANOS_MAX, TimeUnit.NANOSECONDS);
             for (FairPool.Share share : shares) {
                 hasEnded &= share.awaitEnd(endNanos - clock.monotonicNanos());
             }
@@ -256,10 +289,10 @@ public final class SharedThreads implements ReplicaThreads, AutoCloseable {
         }
     }
 
-    /** Close the replicas first. */
+    /** Shuts the pools down. The caller must have closed the replicas. */
     @Override
     public void close() {
-        all.forEach(FairPool::close);
+        allPools.forEach(FairPool::close);
         alarms.shutdownNow();
     }
 }

@@ -10,8 +10,8 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /**
- * What the commands of {@code plinth bench} take from their process, so that tests can replace it.
- * It also runs a command's measurement, and turns failures into error messages.
+ * Holds what the commands of {@code plinth bench} take from their process, so that tests can
+ * replace it. It also runs a command's measurement, and turns failures into error messages.
  *
  * @param console standard input, output and error
  * @param directory base of relative paths
@@ -38,7 +38,10 @@ record BenchContext(
         });
     }
 
-    /** A step that can fail like a measurement. */
+    /**
+     * The work of a command that may throw the same exceptions as {@link Work}, but gets no
+     * session.
+     */
     @FunctionalInterface
     interface Step {
         void run() throws ToolFailure, CallFailure, IOException, InterruptedException;

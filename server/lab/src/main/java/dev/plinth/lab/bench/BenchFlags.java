@@ -72,12 +72,13 @@ final class BenchFlags {
         boolean isEncrypted = !certificate.isEmpty() || !key.isEmpty() || !authorities.isEmpty();
         Credentials credentials;
         try {
-            credentials = Credentials.of(flags.text("user"), "", console);
+            String noPasswordFlag = "";
+            credentials = Credentials.of(flags.text("user"), noPasswordFlag, console);
         } catch (IOException e) {
             throw ToolFailure.of(e);
         }
         boolean probesIdle = false;
-        int defaultSize = 0; // For the largest message in each direction.
+        int defaultSize = 0; // The client sets no limit of its own on the size of messages.
         String noToken = "";
         return new ClientSettings(
                 flags.texts("endpoints"),
@@ -87,7 +88,10 @@ final class BenchFlags {
                 probesIdle,
                 defaultSize,
                 defaultSize,
-                isEncrypted ? TlsFlags.files(certificate, key, authorities, false) : null,
+                isEncrypted
+                        ? TlsFlags.files(
+                                certificate, key, authorities, /* skipsVerification= */ false)
+                        : null,
                 credentials.user(),
                 credentials.password(),
                 noToken);
@@ -99,7 +103,7 @@ final class BenchFlags {
     }
 
     /**
-     * The value of a flag with a number of something.
+     * Returns the value of a numeric flag as an int.
      *
      * @throws ToolFailure if it is below the minimum or does not fit into an int
      */

@@ -42,9 +42,9 @@ final class BenchSession implements AutoCloseable {
 
     static BenchSession open(BenchContext context, ParsedFlags flags)
             throws ToolFailure, CallFailure {
-        int clients = BenchFlags.count(flags, "clients", 1);
-        int connectionCount = BenchFlags.count(flags, "conns", 1);
-        int threads = BenchFlags.count(flags, "threads", 0);
+        int clients = BenchFlags.count(flags, "clients", /* minimum= */ 1);
+        int connectionCount = BenchFlags.count(flags, "conns", /* minimum= */ 1);
+        int threads = BenchFlags.count(flags, "threads", /* minimum= */ 0);
         if (flags.isOn("open-loop") && (!hasRate(flags) || flags.number("rate") == 0)) {
             throw ToolFailure.error("--open-loop needs a command with --rate above 0");
         }
@@ -108,13 +108,13 @@ final class BenchSession implements AutoCloseable {
     }
 
     /** Creates the object that waits for a run and shows its progress. */
-    RunProgress waiting() {
+    RunProgress progress() {
         return new RunProgress(context.console());
     }
 
     /** The pace according to {@code --rate} and {@code --open-loop}, starting now. */
     LoadPace pace() throws ToolFailure {
-        int rate = BenchFlags.count(flags, "rate", 0);
+        int rate = BenchFlags.count(flags, "rate", /* minimum= */ 0);
         long now = clock().monotonicNanos();
         return flags.isOn("open-loop") ? LoadPace.steady(rate, now) : LoadPace.limited(rate, now);
     }
@@ -132,8 +132,10 @@ final class BenchSession implements AutoCloseable {
     /** Makes {@code --total} calls of one kind and prints their report. */
     void measure(String name, GrpcCaller.Requests requests)
             throws ToolFailure, InterruptedException {
-        int total = BenchFlags.count(flags, "total", 1);
-        report.add("", new Section(name, start(total, pace(), requests).await(waiting())));
+        int total = BenchFlags.count(flags, "total", /* minimum= */ 1);
+        report.add(
+                /* heading= */ "",
+                new Section(name, start(total, pace(), requests).await(progress())));
     }
 
     /**
@@ -142,9 +144,9 @@ final class BenchSession implements AutoCloseable {
      */
     void measureBlocking(String name, LoadRun.BlockingCall call)
             throws ToolFailure, InterruptedException {
-        int total = BenchFlags.count(flags, "total", 1);
+        int total = BenchFlags.count(flags, "total", /* minimum= */ 1);
         LoadRun run = new LoadRun(clock(), pace(), clients, total).startBlocking(call);
-        report.add("", new Section(name, run.await(waiting())));
+        report.add(/* heading= */ "", new Section(name, run.await(progress())));
     }
 
     BenchReport report() {

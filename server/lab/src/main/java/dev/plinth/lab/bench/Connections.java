@@ -14,10 +14,10 @@ import java.util.List;
  */
 final class Connections implements AutoCloseable {
     /**
-     * A connection.
+     * A connection, and the thread that serves it.
      *
      * @param thread number of the thread that serves it
-     * @param loop that thread
+     * @param loop the event loop that runs on that thread
      */
     record Connection(int thread, EventLoop loop, EtcdClient client) {}
 
@@ -33,15 +33,19 @@ final class Connections implements AutoCloseable {
         try {
             List<String> endpoints = settings.endpoints();
             for (int i = 0; i < Math.min(threadCount, count); i++) {
+                // Each EventLoops has one thread.
                 all.loops.add(EventLoops.fastest());
             }
             for (int i = 0; i < count; i++) {
                 int thread = i % all.loops.size();
                 EventLoops loop = all.loops.get(thread);
-                ClientSettings one =
+                ClientSettings oneEndpoint =
                         settings.withEndpoints(List.of(endpoints.get(i % endpoints.size())));
                 all.connections.add(
-                        new Connection(thread, loop.group().next(), EtcdClient.connect(one, loop)));
+                        new Connection(
+                                thread,
+                                loop.group().next(),
+                                EtcdClient.connect(oneEndpoint, loop)));
             }
             return all;
         } catch (CallFailure | RuntimeException e) {

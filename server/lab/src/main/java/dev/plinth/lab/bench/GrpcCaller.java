@@ -18,7 +18,7 @@ final class GrpcCaller extends LoadRun.Client {
     /** Supplies the calls. */
     @FunctionalInterface
     interface Requests {
-        /** Clients and calls are numbered from 0. */
+        /** Creates the next call of a client. Clients and calls are numbered from 0. */
         BenchCall<?> next(int client, long number, RandomGenerator random);
     }
 
@@ -46,6 +46,7 @@ final class GrpcCaller extends LoadRun.Client {
     }
 
     private <Q> void send(BenchCall<Q> call) {
+        // The time for building the request does not count as latency.
         restartLatency();
         ClientCall<Q, Boolean> started = channel.newCall(call.method(), CallOptions.DEFAULT);
         started.start(

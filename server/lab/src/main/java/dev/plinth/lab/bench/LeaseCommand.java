@@ -35,12 +35,14 @@ record LeaseCommand(BenchContext context) {
         List<BenchCall<LeaseKeepAliveRequest>> renewals = new ArrayList<>();
         for (int i = 0; i < session.clients(); i++) {
             long lease =
-                    session.client().call(LeaseGrpc.getLeaseGrantMethod(), grant, null).getID();
+                    session.client()
+                            .call(LeaseGrpc.getLeaseGrantMethod(), grant, /* deadline= */ null)
+                            .getID();
             renewals.add(
                     new BenchCall<>(
                             KEEP_ALIVE,
                             LeaseKeepAliveRequest.newBuilder().setID(lease).build(),
-                            0));
+                            /* kind= */ 0));
         }
         session.measure("lease-keepalive", (client, _, _) -> renewals.get(client));
     }

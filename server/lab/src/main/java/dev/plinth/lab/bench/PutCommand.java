@@ -51,16 +51,19 @@ record PutCommand(BenchContext context) {
     }
 
     static BenchCall<PutRequest> put(ByteString key, ByteString value) {
-        return new BenchCall<>(PUT, PutRequest.newBuilder().setKey(key).setValue(value).build(), 0);
+        return new BenchCall<>(
+                PUT, PutRequest.newBuilder().setKey(key).setValue(value).build(), /* kind= */ 0);
     }
 
     private void run(BenchSession session) throws ToolFailure, CallFailure, InterruptedException {
         ParsedFlags flags = session.flags();
-        int keySpace = BenchFlags.count(flags, "key-space-size", 1);
-        int keyBytes = BenchFlags.count(flags, "key-size", 1);
+        int keySpace = BenchFlags.count(flags, "key-space-size", /* minimum= */ 1);
+        int keyBytes = BenchFlags.count(flags, "key-size", /* minimum= */ 1);
         boolean isSequential = flags.isOn("sequential-keys");
         ByteString value =
-                Keys.random(BenchFlags.count(flags, "val-size", 0), new SplittableRandom());
+                Keys.random(
+                        BenchFlags.count(flags, "val-size", /* minimum= */ 0),
+                        new SplittableRandom());
 
         long interval = flags.nanos("compact-interval");
         try (ScheduledExecutorService timer =
@@ -96,14 +99,14 @@ record PutCommand(BenchContext context) {
                                     RangeRequest.newBuilder()
                                             .setKey(ByteString.copyFromUtf8("foo"))
                                             .build(),
-                                    null)
+                                    /* deadline= */ null)
                             .getHeader()
                             .getRevision();
             if (revision > delta) {
                 client.call(
                         KVGrpc.getCompactMethod(),
                         CompactionRequest.newBuilder().setRevision(revision - delta).build(),
-                        null);
+                        /* deadline= */ null);
             }
         } catch (CallFailure e) {
             context.console().error("compaction: " + e.text());
@@ -117,13 +120,13 @@ record PutCommand(BenchContext context) {
                 client.call(
                         MaintenanceGrpc.getHashKVMethod(),
                         HashKVRequest.getDefaultInstance(),
-                        null);
+                        /* deadline= */ null);
         long took = session.clock().monotonicNanos() - start;
         long bytes =
                 client.call(
                                 MaintenanceGrpc.getStatusMethod(),
                                 StatusRequest.getDefaultInstance(),
-                                null)
+                                /* deadline= */ null)
                         .getDbSize();
         session.report()
                 .print(

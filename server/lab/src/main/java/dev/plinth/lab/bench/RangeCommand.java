@@ -85,7 +85,7 @@ record RangeCommand(BenchContext context) {
             return;
         }
         BenchCall<RangeRequest> call =
-                new BenchCall<>(flags.isOn("stream") ? STREAM : RANGE, request, 0);
+                new BenchCall<>(flags.isOn("stream") ? STREAM : RANGE, request, /* kind= */ 0);
         session.measure("range", (_, _, _) -> call);
     }
 
@@ -96,7 +96,7 @@ record RangeCommand(BenchContext context) {
                 RangeRequest.newBuilder()
                         .setKey(key)
                         .setSerializable(isSerializable)
-                        .setLimit(BenchFlags.count(flags, "limit", 0))
+                        .setLimit(BenchFlags.count(flags, "limit", /* minimum= */ 0))
                         .setCountOnly(flags.isOn("count-only"))
                         .setKeysOnly(flags.isOn("keys-only"));
         if (arguments.size() == 2) {
@@ -116,9 +116,10 @@ record RangeCommand(BenchContext context) {
         RangeResponse response;
         do {
             page.setLimit(Math.min(left, PAGE_KEYS));
-            response = client.call(KVGrpc.getRangeMethod(), page.build(), null);
+            response = client.call(KVGrpc.getRangeMethod(), page.build(), /* deadline= */ null);
             left -= response.getKvsCount();
             if (response.getKvsCount() > 0) {
+                // The next page starts directly after the last key.
                 page.setKey(
                         response.getKvs(response.getKvsCount() - 1).getKey().concat(KeyBytes.ZERO));
             }

@@ -16,7 +16,7 @@ import java.util.Locale;
  * @param command the names of the program and the command, without flags: {@code benchmark put}
  */
 record ReportFiles(String command, List<Section> sections) {
-    private static final double MILLI = 1e6;
+    private static final double NANOS_PER_MILLI = 1e6;
     private static final double[] PERCENTS = {10, 25, 50, 75, 90, 95, 99, 99.9, 99.99, 100};
 
     /** Writes one line per figure: section, figure, value, unit. */
@@ -27,12 +27,12 @@ record ReportFiles(String command, List<Section> sections) {
             line(csv, section, "total", section.elapsedNanos() / 1e9, "s");
             line(csv, section, "calls", (double) latencies.count(), "");
             line(csv, section, "rate", section.perSecond(), "1/s");
-            line(csv, section, "fastest", latencies.fastestNanos() / MILLI, "ms");
-            line(csv, section, "average", latencies.meanNanos() / MILLI, "ms");
-            line(csv, section, "stddev", latencies.deviationNanos() / MILLI, "ms");
+            line(csv, section, "fastest", latencies.fastestNanos() / NANOS_PER_MILLI, "ms");
+            line(csv, section, "average", latencies.meanNanos() / NANOS_PER_MILLI, "ms");
+            line(csv, section, "stddev", latencies.deviationNanos() / NANOS_PER_MILLI, "ms");
             for (double percent : PERCENTS) {
                 String figure = "p" + ReportText.shortest(percent);
-                line(csv, section, figure, latencies.nanosAt(percent) / MILLI, "ms");
+                line(csv, section, figure, latencies.nanosAt(percent) / NANOS_PER_MILLI, "ms");
             }
             latencies
                     .errors()
@@ -113,8 +113,9 @@ record ReportFiles(String command, List<Section> sections) {
                         section.name().toUpperCase(Locale.ROOT));
     }
 
+    /** Formats a percentile in milliseconds, with at most four decimals. */
     private static String millis(Latencies latencies, double percent) {
         return ReportText.shortest(
-                Math.round(latencies.nanosAt(percent) / MILLI * 10_000) / 10_000.0);
+                Math.round(latencies.nanosAt(percent) / NANOS_PER_MILLI * 10_000) / 10_000.0);
     }
 }

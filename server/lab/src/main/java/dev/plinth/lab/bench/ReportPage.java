@@ -15,13 +15,15 @@ import java.util.Map;
  * the throughput of each second. It follows the reader's light or dark theme.
  */
 record ReportPage(String command, List<Section> sections) {
-    private static final double MILLI = 1e6;
+    private static final double NANOS_PER_MILLI = 1e6;
     private static final double[] TILE_PERCENTS = {50, 99, 99.9};
 
-    /** Points of the percentile curve between 0% and 90%, 90% and 99%, and so on. */
+    /** The number of points of the percentile curve between 0% and 90%, 90% and 99%, and so on. */
     private static final int DECADE_STEPS = 24;
 
-    /** The curve ends at 99.999%. */
+    /**
+     * The x-axis counts the nines of a percentile: 1 is 90%, 2 is 99%. The curve ends at 99.999%.
+     */
     private static final double NINES_MAX = 5;
 
     String html() {
@@ -40,13 +42,13 @@ record ReportPage(String command, List<Section> sections) {
         tile(body, "calls", "%,.0f", (double) latencies.count());
         for (double percent : TILE_PERCENTS) {
             String label = "p" + ReportText.shortest(percent) + ", ms";
-            tile(body, label, "%.3f", latencies.nanosAt(percent) / MILLI);
+            tile(body, label, "%.3f", latencies.nanosAt(percent) / NANOS_PER_MILLI);
         }
-        tile(body, "slowest, ms", "%.3f", latencies.slowestNanos() / MILLI);
+        tile(body, "slowest, ms", "%.3f", latencies.slowestNanos() / NANOS_PER_MILLI);
         body.append("</div>\n");
         if (latencies.count() > 0) {
-            body.append(percentiles(latencies));
-            body.append(seconds(latencies.seconds().all()));
+            body.append(percentileChart(latencies));
+            body.append(chartsBySecond(latencies.seconds().all()));
         }
         errors(body, latencies.errors());
         body.append("</section>\n");
@@ -57,7 +59,7 @@ record ReportPage(String command, List<Section> sections) {
     }
 
     /** Draws latency against the share of calls that were slower, both on logarithmic scales. */
-    private static String percentiles(Latencies latencies) {
+    private static String percentileChart(Latencies latencies) {
         List<Point> points = new ArrayList<>();
         // With a thousand calls, 99.9% is the highest percentile that says anything.
         double nines = Math.min(NINES_MAX, Math.max(1, Math.log10((double) latencies.count())));
@@ -65,20 +67,22 @@ record ReportPage(String command, List<Section> sections) {
         for (int i = 0; i <= steps; i++) {
             double x = (double) i / DECADE_STEPS;
             double percent = Math.max(1e-6, 100 * (1 - Math.pow(10, -x))); // Must be above 0.
-            points.add(new Point(x, latencies.nanosAt(percent) / MILLI));
+            points.add(new Point(x, latencies.nanosAt(percent) / NANOS_PER_MILLI));
         }
         List<LineChart.Mark> marks = new ArrayList<>();
         marks.add(new LineChart.Mark(0, "0%"));
         String[] names = {"90%", "99%", "99.9%", "99.99%", "99.999%"};
+        // The 1e-9 allows for rounding errors in the logarithm.
         for (int i = 0; i + 1 <= nines + 1e-9 && i < names.length; i++) {
             marks.add(new LineChart.Mark(i + 1, names[i]));
         }
-        LineChart.Line line = new LineChart.Line("this share of calls was faster", 0, points);
+        LineChart.Line line =
+                new LineChart.Line("this share of calls was faster", /* colour= */ 0, points);
         return LineChart.logarithmic(
                 "Latency by percentile, ms", marks, List.of(line), LineChart::number);
     }
 
-    private static String seconds(SecondSeries.Second[] seconds) {
+    private static String chartsBySecond(SecondSeries.Second[] seconds) {
         if (seconds.length < 2) {
             return "";
         }
@@ -88,10 +92,11 @@ record ReportPage(String command, List<Section> sections) {
         for (int i = 0; i < seconds.length; i++) {
             SecondSeries.Second second = seconds[i];
             rate.add(new Point(i, (double) second.count()));
-            mean.add(new Point(i, second.mean() / MILLI));
-            longest.add(new Point(i, second.longest() / MILLI));
+            mean.add(new Point(i, second.mean() / NANOS_PER_MILLI));
+            longest.add(new Point(i, second.longest() / NANOS_PER_MILLI));
         }
         List<LineChart.Mark> marks = new ArrayList<>();
+        // Label at most eight of the seconds.
         int step = Math.max(1, (seconds.length + 7) / 8);
         for (int i = 0; i < seconds.length; i += step) {
             marks.add(new LineChart.Mark(i, i + " s"));
@@ -99,13 +104,13 @@ record ReportPage(String command, List<Section> sections) {
         return LineChart.linear(
                         "Calls begun in each second",
                         marks,
-                        List.of(new LineChart.Line("calls", 0, rate)))
+                        List.of(new LineChart.Line("calls", /* colour= */ 0, rate)))
                 + LineChart.linear(
                         "Latency of the calls begun in each second, ms",
                         marks,
                         List.of(
-                                new LineChart.Line("mean", 0, mean),
-                                new LineChart.Line("slowest", 1, longest)));
+                                new LineChart.Line("mean", /* colour= */ 0, mean),
+                                new LineChart.Line("slowest", /* colour= */ 1, longest)));
     }
 
     private static void errors(StringBuilder body, Map<String, Integer> errors) {

@@ -7,19 +7,19 @@ import dev.plinth.tools.load.SecondSeries;
 import java.util.Locale;
 
 /**
- * Prints the report in the format of etcd's benchmark tool.
+ * Formats the report in the layout of etcd's benchmark tool.
  *
  * @param isPrecise whether to print all digits instead of four decimals
  * @param isSampled whether to list each second
  * @param epochOffsetNanos add this to the clock of the calls to get the time since 1970
  */
 record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
-    private static final double NANOS = 1e9;
+    private static final double NANOS_PER_SECOND = 1e9;
     private static final int BUCKETS = 10;
     private static final int BAR_CELLS = 40;
     private static final double[] PERCENTS = {10, 25, 50, 75, 90, 95, 99, 99.9};
 
-    /** Numbers with a larger decimal exponent are printed with it, like in Go. */
+    /** A number with a larger decimal exponent is printed in scientific notation, as in Go. */
     private static final int PLAIN_EXPONENT_MAX = 20;
 
     String of(Section section) {
@@ -27,11 +27,11 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
         StringBuilder text = new StringBuilder();
         if (latencies.count() > 0) {
             text.append("\nSummary:\n");
-            line(text, "Total", seconds(section.elapsedNanos() / NANOS) + ".");
-            line(text, "Slowest", seconds(latencies.slowestNanos() / NANOS) + ".");
-            line(text, "Fastest", seconds(latencies.fastestNanos() / NANOS) + ".");
-            line(text, "Average", seconds(latencies.meanNanos() / NANOS) + ".");
-            line(text, "Stddev", seconds(latencies.deviationNanos() / NANOS) + ".");
+            line(text, "Total", seconds(section.elapsedNanos() / NANOS_PER_SECOND) + ".");
+            line(text, "Slowest", seconds(latencies.slowestNanos() / NANOS_PER_SECOND) + ".");
+            line(text, "Fastest", seconds(latencies.fastestNanos() / NANOS_PER_SECOND) + ".");
+            line(text, "Average", seconds(latencies.meanNanos() / NANOS_PER_SECOND) + ".");
+            line(text, "Stddev", seconds(latencies.deviationNanos() / NANOS_PER_SECOND) + ".");
             line(text, "Requests/sec", number(section.perSecond()));
             histogram(text, latencies);
             distribution(text, latencies);
@@ -72,7 +72,7 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
                             String.format(
                                     Locale.ROOT,
                                     "  %s [%d]\t|",
-                                    number(limits[i] / NANOS),
+                                    number(limits[i] / NANOS_PER_SECOND),
                                     counts[i]))
                     .append("∎".repeat((int) (counts[i] * BAR_CELLS / most)))
                     .append('\n');
@@ -89,7 +89,9 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
             }
             long nanos = latencies.nanosAtIndex(index);
             if (nanos > 0) {
-                text.append("  %s%% in %s.\n".formatted(shortest(percent), seconds(nanos / NANOS)));
+                text.append(
+                        "  %s%% in %s.\n"
+                                .formatted(shortest(percent), seconds(nanos / NANOS_PER_SECOND)));
             }
         }
     }
@@ -99,7 +101,7 @@ record ReportText(boolean isPrecise, boolean isSampled, long epochOffsetNanos) {
                 .append(
                         "UNIX-SECOND,MIN-LATENCY-MS,AVG-LATENCY-MS,MAX-LATENCY-MS,AVG-THROUGHPUT\n");
         for (SecondSeries.Second second : series.all()) {
-            text.append(second.number() + Math.floorDiv(epochOffsetNanos, (long) NANOS))
+            text.append(second.number() + Math.floorDiv(epochOffsetNanos, (long) NANOS_PER_SECOND))
                     .append(',')
                     .append(GoDuration.format(second.shortest()))
                     .append(',')

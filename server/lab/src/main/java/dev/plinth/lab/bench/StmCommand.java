@@ -37,6 +37,8 @@ record StmCommand(BenchContext context) {
     private static final int KEY_BYTES = 16;
     private static final int PERCENT = 100;
     private static final ByteString LOCK = ByteString.copyFromUtf8("stmlock");
+
+    /** Makes {@link LeaseSession#begin} choose its default time to live. */
     private static final long DEFAULT_TTL = 0;
 
     /** An additional lock around each transaction. */
@@ -70,7 +72,7 @@ record StmCommand(BenchContext context) {
      */
     private record Load(int keySpace, int keys, int writes, int valueBytes) {
         static Load of(ParsedFlags flags) throws ToolFailure {
-            int keySpace = BenchFlags.count(flags, "keys", 1);
+            int keySpace = BenchFlags.count(flags, "keys", /* minimum= */ 1);
             long percent = flags.number("txn-wr-percent");
             if (percent < 0 || percent > PERCENT) {
                 throw ToolFailure.error(
@@ -89,7 +91,7 @@ record StmCommand(BenchContext context) {
                     keySpace,
                     (int) keys,
                     (int) (keys * percent / PERCENT),
-                    BenchFlags.count(flags, "val-size", 0));
+                    BenchFlags.count(flags, "val-size", /* minimum= */ 0));
         }
 
         Set<Bytes> draw(RandomGenerator random) {
@@ -137,7 +139,7 @@ record StmCommand(BenchContext context) {
         List<PlinthClient> connections = new ArrayList<>();
         try {
             List<String> endpoints = session.settings().endpoints();
-            for (int i = 0; i < BenchFlags.count(flags, "conns", 1); i++) {
+            for (int i = 0; i < BenchFlags.count(flags, "conns", /* minimum= */ 1); i++) {
                 connections.add(connect(session.settings(), endpoints.get(i % endpoints.size())));
                 // Opens the connection in advance, so that no measured call has to.
                 var _ = connections.getLast().maintenance().status();
@@ -172,7 +174,10 @@ record StmCommand(BenchContext context) {
         return CallFailure.local(String.valueOf(e.getMessage()));
     }
 
-    /** {@link Stm} needs the Java client, and not the one of the tools. */
+    /**
+     * Creates a {@link PlinthClient}, because {@link Stm} cannot use the session's {@link
+     * EtcdClient}.
+     */
     private static PlinthClient connect(ClientSettings settings, String endpoint) {
         PlinthClient.Builder client =
                 PlinthClient.builder(endpoint)
@@ -181,7 +186,13 @@ record StmCommand(BenchContext context) {
                         .executor(Runnable::run);
         TlsFiles tls = settings.tls();
         if (tls != null) {
-            client.tls(new TlsConfig(tls.authorities(), tls.certificate(), tls.key(), null, false));
+            client.tls(
+                    new TlsConfig(
+                            tls.authorities(),
+                            tls.certificate(),
+                            tls.key(),
+                            /* serverName= */ null,
+                            /* skipsVerification= */ false));
         }
         if (!settings.password().isEmpty()) {
             client.user(settings.user(), settings.password().toCharArray());
@@ -208,9 +219,14 @@ record StmCommand(BenchContext context) {
         };
     }
 
+    /**
+     * Creates a client's guard. If that needs a lease, adds the lease to {@code leases}, which the
+     * caller closes.
+     */
     private static Guard guard(Locker locker, EtcdClient client, List<LeaseSession> leases)
             throws CallFailure {
         if (locker == Locker.STM) {
+            // Neither locking nor unlocking does anything.
             return () -> () -> {};
         }
         LeaseSession lease = LeaseSession.begin(client, DEFAULT_TTL);
@@ -227,9 +243,12 @@ record StmCommand(BenchContext context) {
                 : () -> {
                     LockRequest request =
                             LockRequest.newBuilder().setName(LOCK).setLease(lease.lease()).build();
-                    ByteString key = client.call(LockGrpc.getLockMethod(), request, null).getKey();
+                    ByteString key =
+                            client.call(LockGrpc.getLockMethod(), request, /* deadline= */ null)
+                                    .getKey();
                     UnlockRequest unlock = UnlockRequest.newBuilder().setKey(key).build();
-                    return () -> client.call(LockGrpc.getUnlockMethod(), unlock, null);
+                    return () ->
+                            client.call(LockGrpc.getUnlockMethod(), unlock, /* deadline= */ null);
                 };
     }
 

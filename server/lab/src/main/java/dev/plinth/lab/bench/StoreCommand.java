@@ -25,8 +25,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * {@code bench mvcc put}: measures the store alone, in this process, without a server, a log or a
- * network. If a flush or checkpoint of the database is due, the next call does it, and its latency
- * includes it.
+ * network. Flushes and checkpoints of the database run on the same thread, and count toward the
+ * latency of the put after which they are due.
  */
 record StoreCommand(BenchContext context, Disk disk) {
     private static final long NO_LEASE = 0;
@@ -58,13 +58,15 @@ record StoreCommand(BenchContext context, Disk disk) {
     }
 
     private void run(ParsedFlags flags) throws ToolFailure, IOException {
-        int total = BenchFlags.count(flags, "total", 1);
-        int operations = flags.isOn("txn") ? BenchFlags.count(flags, "txn-ops", 1) : 1;
+        int total = BenchFlags.count(flags, "total", /* minimum= */ 1);
+        int operations =
+                flags.isOn("txn") ? BenchFlags.count(flags, "txn-ops", /* minimum= */ 1) : 1;
         BackendOptions defaults = BackendOptions.DEFAULT;
         BackendOptions options =
                 new BackendOptions(
-                        TimeUnit.MILLISECONDS.toNanos(BenchFlags.count(flags, "batch-interval", 1)),
-                        BenchFlags.count(flags, "batch-limit", 1),
+                        TimeUnit.MILLISECONDS.toNanos(
+                                BenchFlags.count(flags, "batch-interval", /* minimum= */ 1)),
+                        BenchFlags.count(flags, "batch-limit", /* minimum= */ 1),
                         defaults.flushBytes(),
                         defaults.checkpointIntervalNanos(),
                         defaults.checkpointBytes());
@@ -79,9 +81,9 @@ record StoreCommand(BenchContext context, Disk disk) {
                                     backend,
                                     Lessor.recover(backend, LessorOptions.DEFAULT),
                                     StoreOptions.DEFAULT)) {
-                Section section = puts(flags, backend, store, total, operations);
+                Section section = measurePuts(flags, backend, store, total, operations);
                 BenchReport report = new BenchReport(context, flags);
-                report.add("", section);
+                report.add(/* heading= */ "", section);
                 report.writeFiles();
             }
         } finally {
@@ -89,33 +91,35 @@ record StoreCommand(BenchContext context, Disk disk) {
         }
     }
 
-    private Section puts(
+    private Section measurePuts(
             ParsedFlags flags, Backend backend, KeyValueStore store, int total, int operations)
             throws ToolFailure {
-        int keyBytes = BenchFlags.count(flags, "key-size", 1);
-        int valueBytes = BenchFlags.count(flags, "value-size", 0);
+        int keyBytes = BenchFlags.count(flags, "key-size", /* minimum= */ 1);
+        int valueBytes = BenchFlags.count(flags, "value-size", /* minimum= */ 0);
         SplittableRandom random = new SplittableRandom();
         Clock clock = context.clock();
         Latencies latencies = new Latencies();
         long start = clock.monotonicNanos();
         for (int i = 0; i < total; i++) {
+            // Keys and values alternate in this array.
             byte[][] pairs = new byte[2 * operations][];
-            for (int pair = 0; pair < pairs.length; pair++) {
-                pairs[pair] = new byte[pair % 2 == 0 ? keyBytes : valueBytes];
-                random.nextBytes(pairs[pair]);
+            for (int at = 0; at < pairs.length; at++) {
+                pairs[at] = new byte[at % 2 == 0 ? keyBytes : valueBytes];
+                random.nextBytes(pairs[at]);
             }
             long begin = clock.monotonicNanos();
             long index = i + 1L;
             long term = 1;
             backend.beginEntry(index, term); // As if the put came from a raft log.
             try (WriteView write = store.write()) {
-                for (int pair = 0; pair < pairs.length; pair += 2) {
-                    write.put(pairs[pair], pairs[pair + 1], NO_LEASE);
+                for (int at = 0; at < pairs.length; at += 2) {
+                    write.put(pairs[at], pairs[at + 1], NO_LEASE);
                 }
                 write.end();
             } finally {
                 backend.endEntry();
             }
+            // Flush or checkpoint if one is due. In a server, another thread does that.
             backend.committer().doWork(begin);
             latencies.record(begin, clock.monotonicNanos());
         }

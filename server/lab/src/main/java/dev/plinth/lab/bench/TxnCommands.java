@@ -36,8 +36,8 @@ record TxnCommands(BenchContext context) {
     /** The writes of both commands. */
     private record Writes(int keyBytes, ByteString value, int operations, int keySpace) {
         static Writes of(ParsedFlags flags) throws ToolFailure {
-            int operations = BenchFlags.count(flags, "txn-ops", 1);
-            int keySpace = BenchFlags.count(flags, "key-space-size", 1);
+            int operations = BenchFlags.count(flags, "txn-ops", /* minimum= */ 1);
+            int keySpace = BenchFlags.count(flags, "key-space-size", /* minimum= */ 1);
             if (operations > keySpace) {
                 throw ToolFailure.error(
                         String.format(
@@ -47,13 +47,18 @@ record TxnCommands(BenchContext context) {
                                 keySpace));
             }
             return new Writes(
-                    BenchFlags.count(flags, "key-size", 1),
-                    Keys.random(BenchFlags.count(flags, "val-size", 0), new SplittableRandom()),
+                    BenchFlags.count(flags, "key-size", /* minimum= */ 1),
+                    Keys.random(
+                            BenchFlags.count(flags, "val-size", /* minimum= */ 0),
+                            new SplittableRandom()),
                     operations,
                     keySpace);
         }
 
-        /** A transaction that puts adjacent keys, beginning with the given one. */
+        /**
+         * Creates a transaction that puts keys with consecutive numbers, beginning with {@code
+         * firstKey}.
+         */
         BenchCall<TxnRequest> call(long firstKey, int kind) {
             TxnRequest.Builder txn = TxnRequest.newBuilder();
             for (int i = 0; i < operations; i++) {
@@ -65,7 +70,7 @@ record TxnCommands(BenchContext context) {
         }
     }
 
-    private static Command writing(Command command) {
+    private static Command withWriteFlags(Command command) {
         return command.flags(
                 Flag.number("key-size", 8, "Key size of txn put"),
                 Flag.number("val-size", 8, "Value size of txn put"),
@@ -78,19 +83,21 @@ record TxnCommands(BenchContext context) {
     // ---------------------------------------------------------------- txn-put
 
     Command put() {
-        return writing(new Command("txn-put", "Benchmark txn-put"))
+        return withWriteFlags(new Command("txn-put", "Benchmark txn-put"))
                 .does(flags -> context.measure(flags, TxnCommands::runPut));
     }
 
     private static void runPut(BenchSession session) throws ToolFailure, InterruptedException {
         Writes writes = Writes.of(session.flags());
-        session.measure("txn-put", (_, number, _) -> writes.call(number * writes.operations(), 0));
+        session.measure(
+                "txn-put",
+                (_, number, _) -> writes.call(number * writes.operations(), /* kind= */ 0));
     }
 
     // ---------------------------------------------------------------- txn-mixed
 
     Command mixed() {
-        return writing(
+        return withWriteFlags(
                         new Command(
                                 "txn-mixed key [end-range]",
                                 "Benchmark a mixed load of txn-put & txn-range."))
@@ -113,13 +120,14 @@ record TxnCommands(BenchContext context) {
         double readShare = ratio / (1 + ratio);
         LoadRun run =
                 session.start(
-                        BenchFlags.count(flags, "total", 1),
+                        BenchFlags.count(flags, "total", /* minimum= */ 1),
                         session.pace(),
                         (_, _, random) ->
                                 random.nextDouble() < readShare
                                         ? read
                                         : writes.call(random.nextInt(writes.keySpace()), WRITE));
-        Section reads = new Section("reads", run.await(session.waiting()));
+        // await() returns the result of kind 0, which is READ.
+        Section reads = new Section("reads", run.await(session.progress()));
         Section written = new Section("writes", run.result(WRITE));
         session.report().add("Total Read Ops: " + reads.latencies().count() + "\nDetails:", reads);
         session.report()
@@ -154,7 +162,7 @@ record TxnCommands(BenchContext context) {
                                         ? KeyBytes.ZERO
                                         : ByteString.copyFrom(
                                                 RawText.encode(flags.arguments().getFirst())))
-                        .setLimit(BenchFlags.count(flags, "limit", 0))
+                        .setLimit(BenchFlags.count(flags, "limit", /* minimum= */ 0))
                         .setSerializable(isSerializable);
         if (!end.isEmpty()) {
             range.setRangeEnd(ByteString.copyFrom(RawText.encode(end)));

@@ -60,9 +60,9 @@ record WatchCommands(BenchContext context) {
             throws ToolFailure, CallFailure, InterruptedException {
         ParsedFlags flags = session.flags();
         List<ByteString> keys = watchedKeys(flags);
-        int streams = BenchFlags.count(flags, "streams", 1);
+        int streams = BenchFlags.count(flags, "streams", /* minimum= */ 1);
         int watchers = watchers(flags, streams, "watch-per-stream");
-        int puts = BenchFlags.count(flags, "put-total", 1);
+        int puts = BenchFlags.count(flags, "put-total", /* minimum= */ 1);
         List<ByteString> watched = new ArrayList<>(watchers);
         Map<ByteString, Integer> watchersOf = new HashMap<>();
         for (int i = 0; i < watchers; i++) {
@@ -76,26 +76,32 @@ record WatchCommands(BenchContext context) {
         }
         Clock clock = session.clock();
         Latencies[] received = newLatencies(session.connections().threadCount());
-        try (WatchStreams open =
+        try (WatchStreams watchStreams =
                 new WatchStreams(
                         session.connections(),
                         clock,
                         streams,
                         (thread, _, count, now) -> received[thread].recordMoments(now, count))) {
             long start = clock.monotonicNanos();
-            Latencies creations = open.create(watched, 0, false, session.waiting());
+            Latencies creations =
+                    watchStreams.create(
+                            watched,
+                            /* startRevision= */ 0,
+                            /* withPrevious= */ false,
+                            session.progress());
             session.report()
                     .add(
                             "Watch creation summary:\n",
                             new Section(
                                     "watch creation", creations, clock.monotonicNanos() - start));
             long begin = clock.monotonicNanos();
-            WatchStreams.Expectation all = open.expectEvents(events);
-            LoadPace pace = LoadPace.limited(BenchFlags.count(flags, "put-rate", 0), begin);
+            WatchStreams.Expectation all = watchStreams.expectEvents(events);
+            LoadPace pace =
+                    LoadPace.limited(BenchFlags.count(flags, "put-rate", /* minimum= */ 0), begin);
             GrpcCaller.Requests put =
                     (_, number, _) -> PutCommand.put(keys.get((int) (number % keys.size())), VALUE);
-            requireAll(session.start(puts, pace, put).await(session.waiting()).latencies());
-            open.await(all, session.waiting());
+            requireNoFailure(session.start(puts, pace, put).await(session.progress()).latencies());
+            watchStreams.await(all, session.progress());
             session.report()
                     .add(
                             "Watch events received summary:\n",
@@ -106,7 +112,7 @@ record WatchCommands(BenchContext context) {
 
     /** The number of watchers on all streams. The named flag has the number for each stream. */
     private static int watchers(ParsedFlags flags, int streams, String flag) throws ToolFailure {
-        long watchers = (long) streams * BenchFlags.count(flags, flag, 1);
+        long watchers = (long) streams * BenchFlags.count(flags, flag, /* minimum= */ 1);
         if (watchers > Integer.MAX_VALUE) {
             throw ToolFailure.error(
                     String.format(
@@ -119,12 +125,12 @@ record WatchCommands(BenchContext context) {
     }
 
     private static List<ByteString> watchedKeys(ParsedFlags flags) throws ToolFailure {
-        int keyBytes = BenchFlags.count(flags, "key-size", 1);
-        int keySpace = BenchFlags.count(flags, "key-space-size", 1);
+        int keyBytes = BenchFlags.count(flags, "key-size", /* minimum= */ 1);
+        int keySpace = BenchFlags.count(flags, "key-space-size", /* minimum= */ 1);
         boolean isSequential = flags.isOn("sequential-keys");
         SplittableRandom random = new SplittableRandom();
         List<ByteString> keys = new ArrayList<>();
-        int total = BenchFlags.count(flags, "watched-key-total", 1);
+        int total = BenchFlags.count(flags, "watched-key-total", /* minimum= */ 1);
         for (int i = 0; i < total; i++) {
             keys.add(Keys.key(isSequential ? i % keySpace : random.nextInt(keySpace), keyBytes));
         }
@@ -148,7 +154,7 @@ record WatchCommands(BenchContext context) {
     /**
      * Fails if a put failed: its events never come, and the benchmark would wait for them forever.
      */
-    private static void requireAll(Latencies puts) throws ToolFailure {
+    private static void requireNoFailure(Latencies puts) throws ToolFailure {
         if (!puts.errors().isEmpty()) {
             throw ToolFailure.error("puts failed: " + puts.errors());
         }
@@ -181,18 +187,21 @@ record WatchCommands(BenchContext context) {
             throws ToolFailure, CallFailure, InterruptedException {
         ParsedFlags flags = session.flags();
         SplittableRandom random = new SplittableRandom();
-        ByteString key = Keys.random(BenchFlags.count(flags, "key-size", 1), random);
-        ByteString value = Keys.random(BenchFlags.count(flags, "val-size", 0), random);
-        int streams = BenchFlags.count(flags, "streams", 1);
+        ByteString key = Keys.random(BenchFlags.count(flags, "key-size", /* minimum= */ 1), random);
+        ByteString value =
+                Keys.random(BenchFlags.count(flags, "val-size", /* minimum= */ 0), random);
+        int streams = BenchFlags.count(flags, "streams", /* minimum= */ 1);
         int watchers = watchers(flags, streams, "watchers-per-stream");
-        int puts = BenchFlags.count(flags, "put-total", 1);
+        int puts = BenchFlags.count(flags, "put-total", /* minimum= */ 1);
         Clock clock = session.clock();
         LoadPace pace =
-                LoadPace.limited(BenchFlags.count(flags, "put-rate", 0), clock.monotonicNanos());
+                LoadPace.limited(
+                        BenchFlags.count(flags, "put-rate", /* minimum= */ 0),
+                        clock.monotonicNanos());
         Latencies[] received = newLatencies(session.connections().threadCount());
         // When the put of each event returned; 0 if it has not returned yet.
         AtomicLongArray returned = new AtomicLongArray(puts);
-        try (WatchStreams open =
+        try (WatchStreams watchStreams =
                 new WatchStreams(
                         session.connections(),
                         clock,
@@ -204,15 +213,15 @@ record WatchCommands(BenchContext context) {
                             }
                         })) {
             var _ =
-                    open.create(
+                    watchStreams.create(
                             Collections.nCopies(watchers, key),
-                            0,
+                            /* startRevision= */ 0,
                             flags.isOn("prevkv"),
-                            session.waiting());
+                            session.progress());
             long start = clock.monotonicNanos();
-            WatchStreams.Expectation all = open.expectEvents((long) puts * watchers);
+            WatchStreams.Expectation all = watchStreams.expectEvents((long) puts * watchers);
             LoadResult putTimes = putOneByOne(session, pace, key, value, returned);
-            open.await(all, session.waiting());
+            watchStreams.await(all, session.progress());
             session.report().add("\nPut summary:\n", new Section("puts", putTimes));
             session.report()
                     .add(
@@ -222,6 +231,10 @@ record WatchCommands(BenchContext context) {
         }
     }
 
+    /**
+     * Makes one put for each element of {@code returned}, and stores there when that put has
+     * returned.
+     */
     private static LoadResult putOneByOne(
             BenchSession session,
             LoadPace pace,
@@ -231,12 +244,16 @@ record WatchCommands(BenchContext context) {
             throws ToolFailure, InterruptedException {
         PutRequest put = PutRequest.newBuilder().setKey(key).setValue(value).build();
         Clock clock = session.clock();
-        LoadRun run = new LoadRun(clock, pace, 1, returned.length());
+        LoadRun run = new LoadRun(clock, pace, /* clients= */ 1, returned.length());
         LoadResult result =
                 run.startBlocking(
                                 (_, number) -> {
                                     try {
-                                        session.client().call(KVGrpc.getPutMethod(), put, null);
+                                        session.client()
+                                                .call(
+                                                        KVGrpc.getPutMethod(),
+                                                        put,
+                                                        /* deadline= */ null);
                                     } catch (CallFailure e) {
                                         run.stop();
                                         throw e;
@@ -269,9 +286,9 @@ record WatchCommands(BenchContext context) {
     private static void runGet(BenchSession session)
             throws ToolFailure, CallFailure, InterruptedException {
         ParsedFlags flags = session.flags();
-        int watchers = BenchFlags.count(flags, "watchers", 1);
-        int events = BenchFlags.count(flags, "events", 1);
-        int streams = BenchFlags.count(flags, "streams", 1);
+        int watchers = BenchFlags.count(flags, "watchers", /* minimum= */ 1);
+        int events = BenchFlags.count(flags, "events", /* minimum= */ 1);
+        int streams = BenchFlags.count(flags, "streams", /* minimum= */ 1);
         ByteString key = ByteString.copyFromUtf8("watchkey");
         long firstRevision = 0;
         for (int i = 0; i < events; i++) {
@@ -282,7 +299,7 @@ record WatchCommands(BenchContext context) {
                             .build();
             long revision =
                     session.client()
-                            .call(KVGrpc.getPutMethod(), put, null)
+                            .call(KVGrpc.getPutMethod(), put, /* deadline= */ null)
                             .getHeader()
                             .getRevision();
             firstRevision = i == 0 ? revision : firstRevision;
@@ -293,19 +310,21 @@ record WatchCommands(BenchContext context) {
                         .setKey(ByteString.copyFromUtf8("abc"))
                         .setSerializable(true)
                         .build();
-        LoadRun gets = new LoadRun(clock, LoadPace.UNLIMITED, 1, LoadRun.ENDLESS);
+        LoadRun gets = new LoadRun(clock, LoadPace.UNLIMITED, /* clients= */ 1, LoadRun.ENDLESS);
         try (EtcdClient reader = EtcdClient.connect(session.settings());
-                WatchStreams open =
+                WatchStreams watchStreams =
                         new WatchStreams(
                                 session.connections(), clock, streams, (_, _, _, _) -> {})) {
-            gets.startBlocking((_, _) -> reader.call(KVGrpc.getRangeMethod(), get, null));
+            gets.startBlocking(
+                    (_, _) -> reader.call(KVGrpc.getRangeMethod(), get, /* deadline= */ null));
             var _ =
-                    open.create(
+                    watchStreams.create(
                             Collections.nCopies(watchers, key),
                             firstRevision,
-                            false,
-                            session.waiting());
-            open.await(open.expectEvents((long) watchers * events), session.waiting());
+                            /* withPrevious= */ false,
+                            session.progress());
+            watchStreams.await(
+                    watchStreams.expectEvents((long) watchers * events), session.progress());
             gets.stop();
             session.report().add("Get during watch summary:\n", new Section("get", gets.await()));
         } finally {

@@ -67,10 +67,10 @@ final class WatchStreams implements AutoCloseable {
      */
     record Expectation(LongAdder counter, long count, CountDownLatch met) {}
 
-    WatchStreams(Connections connections, Clock clock, int count, EventListener listener) {
+    WatchStreams(Connections connections, Clock clock, int streamCount, EventListener listener) {
         this.clock = clock;
         this.listener = listener;
-        for (int i = 0; i < count; i++) {
+        for (int i = 0; i < streamCount; i++) {
             streams.add(new Stream(connections.connection(i)));
         }
     }
@@ -84,7 +84,7 @@ final class WatchStreams implements AutoCloseable {
      * @return how long the confirmations took
      */
     Latencies create(
-            List<ByteString> keys, long startRevision, boolean withPrevious, RunProgress waiting)
+            List<ByteString> keys, long startRevision, boolean withPrevious, RunProgress progress)
             throws CallFailure, InterruptedException {
         for (int i = 0; i < keys.size(); i++) {
             WatchCreateRequest request =
@@ -99,7 +99,7 @@ final class WatchStreams implements AutoCloseable {
         }
         Expectation all = expect(created, keys.size());
         streams.forEach(Stream::begin);
-        await(all, waiting);
+        await(all, progress);
         Latencies latencies = new Latencies();
         streams.forEach(stream -> latencies.add(stream.creations));
         return latencies;
@@ -113,11 +113,11 @@ final class WatchStreams implements AutoCloseable {
     private Expectation expect(LongAdder counter, long count) {
         Expectation expectation = new Expectation(counter, count, new CountDownLatch(1));
         expected = expectation;
-        check();
+        signalIfMet();
         return expectation;
     }
 
-    private void check() {
+    private void signalIfMet() {
         Expectation current = expected;
         if (current != null
                 && (failure.get() != null || current.counter().sum() >= current.count())) {
@@ -126,9 +126,9 @@ final class WatchStreams implements AutoCloseable {
     }
 
     /** Waits until the expectation is met. */
-    void await(Expectation expectation, RunProgress waiting)
+    void await(Expectation expectation, RunProgress progress)
             throws CallFailure, InterruptedException {
-        waiting.await(expectation.met(), expectation.counter()::sum, expectation.count());
+        progress.await(expectation.met(), expectation.counter()::sum, expectation.count());
         Status status = failure.get();
         if (status != null) {
             throw CallFailure.of(status);
@@ -137,7 +137,7 @@ final class WatchStreams implements AutoCloseable {
 
     private void failed(Status status) {
         failure.compareAndSet(null, status);
-        check();
+        signalIfMet();
     }
 
     private final class Stream extends ClientCall.Listener<Response> {
@@ -164,6 +164,7 @@ final class WatchStreams implements AutoCloseable {
                     });
         }
 
+        /** Asks for the next watcher of this stream, if any is left. */
         private void next() {
             if (sent < creationRequests.size()) {
                 sentNanos = clock.monotonicNanos();
@@ -187,7 +188,7 @@ final class WatchStreams implements AutoCloseable {
                         connection.thread(), after - response.events(), response.events(), now);
                 events.add(response.events());
             }
-            check();
+            signalIfMet();
         }
 
         @Override

@@ -46,22 +46,28 @@ final class CatchUp {
         }
     }
 
+    /** How much was written while the follower was away. */
     double behindMebibytes = NaN;
+
+    /** How many snapshots the leader sent for the catch-up. */
     double snapshots = NaN;
+
+    /** How long the catch-up took. */
     double seconds = NaN;
 
-    /** While all members were up. */
+    /** The puts while all members were up. */
     Times undisturbed = Times.UNKNOWN;
 
-    /** While the follower was away. */
+    /** The puts while the follower was away. */
     Times away = Times.UNKNOWN;
 
-    /** When the follower came back after a moment and had missed almost nothing. */
+    /** The puts when the follower came back after a moment and had missed almost nothing. */
     Times inStep = Times.UNKNOWN;
 
-    /** When the follower came back and had missed the writes of {@code --behind}. */
+    /** The puts when the follower came back and had missed the writes of {@code --behind}. */
     Times catchingUp = Times.UNKNOWN;
 
+    /** How many puts failed during the catch-up. */
     double failures = NaN;
 
     /** Peak memory of the leader in MiB, before and during the catch-up. */

@@ -25,24 +25,24 @@ final class CatchUpCommand extends PeerMeasurement {
     private static final double MEBI = 1 << 20;
 
     private final PeerFlags peerFlags;
-    private final int behind;
-    private final Workload.Requests missed;
+    private final int behindMebibytes;
+    private final Workload.Requests missedWrites;
     private final int rate;
     private final Duration phaseLength;
-    private final int warmUp;
+    private final int warmUpPuts;
     private final boolean isPaused;
     private final int rounds;
 
     private CatchUpCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         peerFlags = new PeerFlags(flags);
-        behind = flags.count("behind", 1);
-        missed = Follower.missedWrites(flags, "val-size");
-        rate = flags.count("rate", 1);
-        phaseLength = Duration.ofSeconds(flags.count("seconds", 1));
-        warmUp = flags.count("warm-up", 1);
+        behindMebibytes = flags.count("behind", /* min= */ 1);
+        missedWrites = Follower.missedWrites(flags, "val-size");
+        rate = flags.count("rate", /* min= */ 1);
+        phaseLength = Duration.ofSeconds(flags.count("seconds", /* min= */ 1));
+        warmUpPuts = flags.count("warm-up", /* min= */ 1);
         isPaused = flags.isOn("pause");
-        rounds = flags.count("rounds", 1);
+        rounds = flags.count("rounds", /* min= */ 1);
     }
 
     static Command command(Console console) {
@@ -88,8 +88,8 @@ final class CatchUpCommand extends PeerMeasurement {
                         Locale.ROOT,
                         "Three members, one follower %s during %d MiB of writes with values of %d bytes; %d puts/s of %d bytes",
                         isPaused ? "paused" : "stopped",
-                        behind,
-                        missed.value().size(),
+                        behindMebibytes,
+                        missedWrites.value().size(),
                         rate,
                         PacedPuts.VALUE_BYTES),
                 CatchUp.FIGURES,
@@ -100,29 +100,32 @@ final class CatchUpCommand extends PeerMeasurement {
         Follower follower = Follower.of(cluster, isPaused);
         PeerProcess leader = follower.leader();
         CatchUp result = new CatchUp();
-        Workload.Requests small = Workload.Requests.of(1000, PacedPuts.VALUE_BYTES);
+        Workload.Requests small = Workload.Requests.of(/* keySpace= */ 1000, PacedPuts.VALUE_BYTES);
         progress(cluster, "warming up");
-        follower.writeToLeader(small, warmUp);
+        follower.writeToLeader(small, warmUpPuts);
         progress(cluster, "timing puts with all members up");
         try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
             // The wait before the phase lets the just-in-time compilers finish.
-            result.undisturbed = CatchUp.Times.of(puts.measurePhase(phaseLength, phaseLength));
+            result.undisturbed =
+                    CatchUp.Times.of(puts.measurePhase(/* settle= */ phaseLength, phaseLength));
             progress(cluster, "taking a follower away for a moment");
             follower.takeAway();
             puts.startPhase();
-            result.followerBefore = bringBack(follower, phaseLength).peak();
+            result.followerBefore = bringBack(follower, phaseLength).peakMebibytes();
             result.inStep = CatchUp.Times.of(puts.nextPhase());
         }
         follower.takeAway();
         progress(cluster, "writing to the others");
-        follower.writeToLeader(missed, missed.keySpace());
-        result.behindMebibytes = (double) missed.keySpace() * missed.value().size() / MEBI;
+        follower.writeToLeader(missedWrites, missedWrites.keySpace());
+        result.behindMebibytes =
+                (double) missedWrites.keySpace() * missedWrites.value().size() / MEBI;
         long sentBefore = follower.snapshotsSent();
         try (PacedPuts puts = new PacedPuts(leader.endpoint(), rate, small.value())) {
             progress(cluster, "timing puts with the follower away");
             try (ResidentPeak peak = new ResidentPeak(leader::anonymousBytes)) {
                 // The wait before the phase lets the last writes reach the database file.
-                result.away = CatchUp.Times.of(puts.measurePhase(phaseLength, phaseLength));
+                result.away =
+                        CatchUp.Times.of(puts.measurePhase(/* settle= */ phaseLength, phaseLength));
                 result.leaderBefore = peak.bytes() / MEBI;
             }
             progress(cluster, "bringing the follower back");
@@ -132,7 +135,7 @@ final class CatchUpCommand extends PeerMeasurement {
                 result.catchingUp = CatchUp.Times.of(phase);
                 result.failures = phase.failures();
                 result.seconds = end.seconds();
-                result.followerDuring = end.peak();
+                result.followerDuring = end.peakMebibytes();
                 result.leaderDuring = peak.bytes() / MEBI;
             }
         }
@@ -141,9 +144,12 @@ final class CatchUpCommand extends PeerMeasurement {
     }
 
     /** Time until the follower had caught up, and its peak memory in MiB. */
-    private record Return(double seconds, double peak) {}
+    private record Return(double seconds, double peakMebibytes) {}
 
-    /** Waits until the follower has caught up, and then for {@code more}. */
+    /**
+     * Resumes or restarts the follower, and waits until it has caught up. Then it goes on measuring
+     * the follower's memory for {@code more}.
+     */
     private static Return bringBack(Follower follower, Duration more)
             throws IOException, InterruptedException {
         try (ResidentPeak peak = new ResidentPeak(follower.process()::anonymousBytes)) {

@@ -30,28 +30,36 @@ final class Churn {
             (long) ((BYTES_MAX - BYTES_MIN) / Math.log((double) BYTES_MAX / BYTES_MIN));
 
     /**
-     * The revision at some time, the bytes of all current objects then, and the bytes of all puts
-     * until then.
+     * The state of the store at one moment.
+     *
+     * @param liveBytes the size of all objects, without their history
+     * @param writtenBytes the size of all puts until then
      */
     private record Moment(long revision, long liveBytes, long writtenBytes) {}
 
     private final PeerCluster peer;
     private final Workload.Requests objects;
     private final RandomGenerator random = new SplittableRandom(1);
+
+    /** The current bytes of each object, including its key. */
     private final int[] sizes;
+
     private long liveBytes;
     private long writtenBytes;
 
-    Churn(PeerCluster peer, int count) {
+    Churn(PeerCluster peer, int objectCount) {
         this.peer = peer;
-        this.objects = Workload.Requests.of(count, BYTES_MAX);
-        this.sizes = new int[count];
+        this.objects = Workload.Requests.of(objectCount, BYTES_MAX);
+        this.sizes = new int[objectCount];
     }
 
-    /** Prints a line for each interval, with the sizes just before its compaction. */
+    /**
+     * Creates the objects and updates them. Prints a line for each interval, with the sizes just
+     * before its compaction.
+     */
     void run(int perSecond, Duration interval, int intervals, Consumer<String> lines)
             throws IOException, InterruptedException {
-        try (ClosedLoop admin = new ClosedLoop(peer.leader(), 1)) {
+        try (ClosedLoop admin = new ClosedLoop(peer.leader(), /* connections= */ 1)) {
             admin.run(
                             KVGrpc.getPutMethod(),
                             number -> put((int) number),
@@ -71,6 +79,8 @@ final class Churn {
                             interval.multipliedBy(i).minusNanos(System.nanoTime() - start));
                     Latencies times = puts.nextPhase();
                     Moment now = now();
+                    // The store has to keep the objects as of the last compaction, and all puts
+                    // since.
                     long stored = compacted.liveBytes + now.writtenBytes - compacted.writtenBytes;
                     long file = Files.size(peer.leadingMember().databaseFile());
                     lines.accept(
@@ -102,6 +112,7 @@ final class Churn {
         }
     }
 
+    /** Creates a put that gives an object a new random size, and counts its bytes. */
     private synchronized PutRequest put(int object) {
         int valueBytes =
                 (int) (BYTES_MIN * Math.pow((double) BYTES_MAX / BYTES_MIN, random.nextDouble()));

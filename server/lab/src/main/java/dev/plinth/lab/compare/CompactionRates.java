@@ -19,15 +19,19 @@ import java.util.function.BooleanSupplier;
 record CompactionRates(double before, double during, double seconds) {
     static final List<Figure<CompactionRates>> FIGURES =
             List.of(
-                    new Figure<>("puts per second: before", CompactionRates::before, true),
-                    new Figure<>("puts per second: meanwhile", CompactionRates::during, true),
-                    new Figure<>("meanwhile to before", each -> each.during / each.before, true),
+                    new Figure<>(
+                            "puts per second: before", CompactionRates::before, /* isRate= */ true),
+                    new Figure<>(
+                            "puts per second: meanwhile",
+                            CompactionRates::during,
+                            /* isRate= */ true),
+                    new Figure<>(
+                            "meanwhile to before",
+                            each -> each.during / each.before,
+                            /* isRate= */ true),
                     new Figure<>("compaction, s", CompactionRates::seconds));
 
-    /**
-     * The puts run in slices of this length. After each slice, the measurement checks whether it is
-     * over.
-     */
+    /** The puts run in slices of this length. A rate is measured over a whole number of slices. */
     private static final Duration SLICE = Duration.ofMillis(200);
 
     /** Makes puts for some time. */
@@ -42,7 +46,7 @@ record CompactionRates(double before, double during, double seconds) {
         long end = System.nanoTime() + time.toNanos();
         double before = rateUntil(puts, () -> System.nanoTime() - end >= 0);
         long revision = peer.status().getHeader().getRevision();
-        try (ClosedLoop admin = new ClosedLoop(peer.leader(), 1);
+        try (ClosedLoop admin = new ClosedLoop(peer.leader(), /* connections= */ 1);
                 ExecutorService thread = Executors.newSingleThreadExecutor()) {
             Future<Double> seconds =
                     thread.submit(() -> {

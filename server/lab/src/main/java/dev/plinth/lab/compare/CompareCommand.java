@@ -38,7 +38,7 @@ final class CompareCommand extends PeerMeasurement {
     private final int connections;
     private final int rounds;
     private final int seconds;
-    private final int warmUp;
+    private final int warmUpCalls;
     private final List<Integer> valueSizes;
     private final int keySpace;
     private final int members;
@@ -53,17 +53,17 @@ final class CompareCommand extends PeerMeasurement {
         conditions = Conditions.of(flags);
         peerFlags = new PeerFlags(flags, conditions);
         workloads = flags.choices("workload", Workload.values(), Workload::name);
-        clients = flags.counts("clients", 1, Integer.MAX_VALUE);
-        connections = flags.count("conns", 1);
-        rounds = flags.count("rounds", 1);
-        seconds = flags.count("seconds", 1);
-        warmUp = flags.count("warm-up", 0);
-        valueSizes = flags.counts("val-size", 0, Integer.MAX_VALUE);
-        keySpace = flags.count("key-space-size", 1);
-        members = flags.count("members", 1);
+        clients = flags.counts("clients", /* min= */ 1, Integer.MAX_VALUE);
+        connections = flags.count("conns", /* min= */ 1);
+        rounds = flags.count("rounds", /* min= */ 1);
+        seconds = flags.count("seconds", /* min= */ 1);
+        warmUpCalls = flags.count("warm-up", /* min= */ 0);
+        valueSizes = flags.counts("val-size", /* min= */ 0, Integer.MAX_VALUE);
+        keySpace = flags.count("key-space-size", /* min= */ 1);
+        members = flags.count("members", /* min= */ 1);
         isFresh = flags.isOn("fresh");
         isCold = flags.isOn("cold");
-        coldCalls = flags.count("cold-calls", 1);
+        coldCalls = flags.count("cold-calls", /* min= */ 1);
         html = flags.path("html");
         ratioFiles = new RatioFiles(flags);
     }
@@ -86,7 +86,8 @@ final class CompareCommand extends PeerMeasurement {
                         .flags(
                                 PeerFlags.PEER.required(),
                                 PeerFlags.DIR,
-                                Flag.texts("workload", "PUT", "What clients do: " + workloads()),
+                                Flag.texts(
+                                        "workload", "PUT", "What clients do: " + workloadNames()),
                                 Flag.counts("clients", "1,64", "Numbers of concurrent clients"),
                                 Flag.count(
                                         "conns",
@@ -117,11 +118,11 @@ final class CompareCommand extends PeerMeasurement {
                                 Flag.text("html", "", "Also write the tables to this HTML file"),
                                 RatioFiles.RECORD,
                                 RatioFiles.AGAINST)
-                        .flags(Conditions.flags(false));
+                        .flags(Conditions.flags(/* isSecure= */ false));
         return runs(command, console, CompareCommand::new);
     }
 
-    private static String workloads() {
+    private static String workloadNames() {
         return Arrays.stream(Workload.values())
                 .map(Workload::name)
                 .collect(Collectors.joining(", "));
@@ -131,6 +132,7 @@ final class CompareCommand extends PeerMeasurement {
     protected void run() throws IOException, InterruptedException, ToolFailure {
         List<ComparisonTable<FirstRequests>> firstRequests = new ArrayList<>();
         List<ComparisonTable<ThroughputRound>> tables = new ArrayList<>();
+        // FirstRequests connects only without TLS.
         if (isCold && !conditions.isSecure()) {
             firstRequests.add(measureFirstRequests());
         }
@@ -157,6 +159,10 @@ final class CompareCommand extends PeerMeasurement {
                 throws IOException, InterruptedException;
     }
 
+    /**
+     * Measures each combination of workload, value size and clients. Prints its table, and adds
+     * that to {@code tables}.
+     */
     private void measureAll(List<ComparisonTable<ThroughputRound>> tables, Measurement measurement)
             throws IOException, InterruptedException {
         for (Workload workload : workloads) {
@@ -165,7 +171,7 @@ final class CompareCommand extends PeerMeasurement {
                 for (int count : clients) {
                     var runner =
                             new ThroughputRunner(
-                                    workload, requests, count, connections, seconds, warmUp);
+                                    workload, requests, count, connections, seconds, warmUpCalls);
                     tables.add(
                             print(title(runner), ThroughputRound.FIGURES, measurement.of(runner)));
                 }
@@ -189,10 +195,10 @@ final class CompareCommand extends PeerMeasurement {
     private Map<String, List<ThroughputRound>> measureSideBySide(
             List<PeerCluster> running, ThroughputRunner runner)
             throws IOException, InterruptedException {
-        Map<PeerCluster, Long> calls = new HashMap<>();
+        Map<PeerCluster, Long> callsPerRound = new HashMap<>();
         for (PeerCluster peer : running) {
             progress(loadText(runner) + ": " + peer.name() + " warms up");
-            calls.put(peer, runner.warmUp(peer));
+            callsPerRound.put(peer, runner.warmUp(peer));
         }
         return inRounds(
                 loadText(runner),
@@ -200,7 +206,9 @@ final class CompareCommand extends PeerMeasurement {
                 running,
                 peer ->
                         runner.round(
-                                peer, Objects.requireNonNull(calls.get(peer)), this::progress));
+                                peer,
+                                Objects.requireNonNull(callsPerRound.get(peer)),
+                                this::progress));
     }
 
     /** Starts only the measured server, anew for each round. */
@@ -225,7 +233,8 @@ final class CompareCommand extends PeerMeasurement {
 
     private ComparisonTable<FirstRequests> measureFirstRequests()
             throws IOException, InterruptedException {
-        // In the warm-up, this process makes its own first requests.
+        // The warm-up round keeps the slow first requests of this client process out of the
+        // results.
         Map<String, List<FirstRequests>> results =
                 Rounds.measureAfterWarmUp(
                         rounds, peerFlags.names(), name -> name, this::firstRequests);

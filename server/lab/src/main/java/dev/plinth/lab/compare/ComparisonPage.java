@@ -21,7 +21,7 @@ final class ComparisonPage {
 
     private ComparisonPage() {}
 
-    /** The page; {@code firstRequests} is empty if nobody measured them. */
+    /** Returns the HTML of the page. {@code firstRequests} is empty if they were not measured. */
     static String of(
             List<ComparisonTable<FirstRequests>> firstRequests,
             List<ComparisonTable<ThroughputRound>> tables) {
@@ -30,11 +30,12 @@ final class ComparisonPage {
                         "<p class=\"quiet\">Median (lowest-highest) of the rounds, and its ratio to the"
                                 + " first server's.</p>\n");
         for (ComparisonTable<FirstRequests> table : firstRequests) {
-            append(body, table);
+            openSection(body, table);
             body.append("</section>\n");
         }
         for (ComparisonTable<ThroughputRound> table : tables) {
-            append(body, table);
+            openSection(body, table);
+            // A chart needs at least two rounds. All servers have the same number of them.
             if (table.rounds().values().iterator().next().size() > 1) {
                 body.append(chart("Calls per second, by round", table, ThroughputRound::perSecond));
                 body.append(chart("Latency p99 by round, ms", table, ThroughputRound::p99Millis));
@@ -44,8 +45,8 @@ final class ComparisonPage {
         return HtmlPage.of("Servers compared", body.toString());
     }
 
-    /** Begins a section with the table. */
-    private static <T> void append(StringBuilder body, ComparisonTable<T> table) {
+    /** Appends the start of a section with the table. The caller closes the section. */
+    private static <T> void openSection(StringBuilder body, ComparisonTable<T> table) {
         body.append("<section>\n<h2>").append(HtmlPage.escape(table.title())).append("</h2>\n");
         body.append("<div class=\"scroll\"><table>\n<tr><th></th>");
         table.rounds()
@@ -81,7 +82,7 @@ final class ComparisonPage {
                     for (int i = 0; i < rounds.size(); i++) {
                         points.add(new Point(i + 1.0, figure.applyAsDouble(rounds.get(i))));
                     }
-                    lines.add(new LineChart.Line(name, lines.size(), points));
+                    lines.add(new LineChart.Line(name, /* colour= */ lines.size(), points));
                 });
         for (int i = 1; i <= lines.getFirst().points().size(); i++) {
             marks.add(new LineChart.Mark(i, String.valueOf(i)));

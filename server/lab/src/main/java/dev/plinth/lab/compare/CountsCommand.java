@@ -39,12 +39,16 @@ final class CountsCommand extends PeerMeasurement {
 
     private CountsCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        conditions = new Conditions(flags.isOn("tls"), 0, 0, Duration.ZERO);
+        conditions =
+                new Conditions(
+                        flags.isOn("tls"), /* milliCores= */ 0, /* diskWrites= */ 0, Duration.ZERO);
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
+        // Flush after a fixed number of puts and not by time, so that the counts do not depend on
+        // speed.
         peerFlags.addUnlessGiven("--backend-batch-limit", PutCounts.PUTS_PER_FLUSH);
         peerFlags.addUnlessGiven("--backend-batch-interval", "1h");
-        puts = flags.count("puts", 1);
+        puts = flags.count("puts", /* min= */ 1);
         printsSites = flags.isOn("sites");
         addLimit(flags, "max-copies", PutCounts.COPIES);
         addLimit(flags, "max-objects", PutCounts.OBJECTS);
@@ -120,10 +124,11 @@ final class CountsCommand extends PeerMeasurement {
         if (printsSites) {
             results.forEach((name, counts) -> print(counts.getFirst().sites(name)));
         }
-        check(List.copyOf(results.values()).getLast().getFirst());
+        // The limits apply to the last peer, which has only one result.
+        checkLimits(List.copyOf(results.values()).getLast().getFirst());
     }
 
-    private void check(PutCounts counts) throws ToolFailure {
+    private void checkLimits(PutCounts counts) throws ToolFailure {
         boolean isAbove = false;
         for (Limit limit : limits) {
             double count = limit.figure.of().applyAsDouble(counts);

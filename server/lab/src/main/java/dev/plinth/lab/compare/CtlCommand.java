@@ -35,10 +35,12 @@ final class CtlCommand extends PeerMeasurement {
 
     private CtlCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        conditions = new Conditions(flags.isOn("tls"), 0, 0, Duration.ZERO);
+        conditions =
+                new Conditions(
+                        flags.isOn("tls"), /* milliCores= */ 0, /* diskWrites= */ 0, Duration.ZERO);
         peerFlags = new PeerFlags(flags, conditions);
         clients = PeerFlags.commands(flags, CLIENT);
-        rounds = flags.count("rounds", 1);
+        rounds = flags.count("rounds", /* min= */ 1);
     }
 
     static Command command(Console console) {
@@ -65,7 +67,7 @@ final class CtlCommand extends PeerMeasurement {
     protected void run() throws IOException, InterruptedException {
         for (String name : peerFlags.names()) {
             progress(name + " starts");
-            try (PeerFlags.Running running = peerFlags.startAlone(name, 1)) {
+            try (PeerFlags.Running running = peerFlags.startAlone(name, /* members= */ 1)) {
                 String title = "ctl get from " + name + conditions.title();
                 print(title + ", " + rounds + " rounds", FIGURES, measure(running.only()));
             }
@@ -76,16 +78,18 @@ final class CtlCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         for (String client : clients.values()) {
             // This also brings the client's files into the page cache.
-            var _ = time(client, peer, "OK", "put", KEY, VALUE);
+            var _ = time(client, peer, /* expected= */ "OK", "put", KEY, VALUE);
         }
         return Rounds.measure(
                 rounds,
                 List.copyOf(clients.entrySet()),
                 Map.Entry::getKey,
-                (client, _) -> time(client.getValue(), peer, VALUE, "get", KEY));
+                (client, _) -> time(client.getValue(), peer, /* expected= */ VALUE, "get", KEY));
     }
 
-    /** Runs a client, which must print {@code expected}, and returns its milliseconds. */
+    /**
+     * Runs a client, which must print {@code expected}, and returns how many milliseconds it took.
+     */
     private static double time(String client, PeerCluster peer, String expected, String... request)
             throws IOException, InterruptedException {
         long start = System.nanoTime();

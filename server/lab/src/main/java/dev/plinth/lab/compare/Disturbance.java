@@ -10,7 +10,7 @@ import java.util.List;
  * The latencies of puts at a steady rate, without and with some other work of the server, such as a
  * compaction. This is one round of {@code bench disturbance}.
  *
- * @param undisturbed the puts shortly before
+ * @param undisturbed the puts shortly before the work
  * @param during the puts that were due during the work
  * @param seconds how long the work took
  * @param size how much work it was, in the unit that its {@link Cause} names
@@ -32,7 +32,7 @@ record Disturbance(Latencies undisturbed, Latencies during, double seconds, doub
             this.sizeName = sizeName;
         }
 
-        /** For the title of a table. */
+        /** Says when the puts were disturbed, for the title of a table. */
         String when() {
             return when;
         }
@@ -41,7 +41,7 @@ record Disturbance(Latencies undisturbed, Latencies during, double seconds, doub
             return List.of(
                     new Figure<>("put p99: undisturbed, ms", each -> each.undisturbed.millisAt(99)),
                     new Figure<>("put p99: disturbed, ms", each -> each.during.millisAt(99)),
-                    new Figure<>("p99: disturbed to undisturbed", Disturbance::quotient),
+                    new Figure<>("p99: disturbed to undisturbed", Disturbance::p99Ratio),
                     new Figure<>("put p50: undisturbed, ms", each -> each.undisturbed.millisAt(50)),
                     new Figure<>("put p50: disturbed, ms", each -> each.during.millisAt(50)),
                     new Figure<>("put max: disturbed, ms", each -> each.during.millisAt(100)),
@@ -52,7 +52,7 @@ record Disturbance(Latencies undisturbed, Latencies during, double seconds, doub
         }
     }
 
-    /** What disturbs the puts. */
+    /** The work that disturbs the puts. */
     @FunctionalInterface
     interface Work {
         void run() throws IOException, InterruptedException;
@@ -68,11 +68,11 @@ record Disturbance(Latencies undisturbed, Latencies during, double seconds, doub
         return new Disturbance(undisturbed, puts.nextPhase(), seconds, Double.NaN);
     }
 
-    Disturbance withSize(double known) {
-        return new Disturbance(undisturbed, during, seconds, known);
+    Disturbance withSize(double newSize) {
+        return new Disturbance(undisturbed, during, seconds, newSize);
     }
 
-    private double quotient() {
+    private double p99Ratio() {
         return during.millisAt(99) / undisturbed.millisAt(99);
     }
 }

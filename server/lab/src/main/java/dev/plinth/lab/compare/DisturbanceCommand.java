@@ -35,31 +35,39 @@ final class DisturbanceCommand extends PeerMeasurement {
     private final PeerFlags peerFlags;
     private final List<Cause> causes;
     private final Workload.Requests data;
+
+    /** How many old values each round writes. */
     private final int history;
+
+    /** The writes that the follower misses while it is away. */
     private final Workload.Requests missed;
+
     private final boolean isPaused;
     private final int rate;
-    private final int clusterRate;
+    private final int catchUpRate;
     private final Duration phase;
     private final Duration settle;
-    private final int warmUp;
+    private final int warmUpPuts;
     private final int rounds;
-    private final Workload.Requests small = Workload.Requests.of(1000, PacedPuts.VALUE_BYTES);
+    private final Workload.Requests small =
+            Workload.Requests.of(/* keySpace= */ 1000, PacedPuts.VALUE_BYTES);
 
     private DisturbanceCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         peerFlags = new PeerFlags(flags);
         causes = flags.choices("case", Cause.values(), PeerMeasurement::word);
-        data = Workload.Requests.of(flags.count("keys", 1), flags.count("val-size", 0));
-        history = flags.count("history", 1);
+        data =
+                Workload.Requests.of(
+                        flags.count("keys", /* min= */ 1), flags.count("val-size", /* min= */ 0));
+        history = flags.count("history", /* min= */ 1);
         missed = Follower.missedWrites(flags, "behind-val-size");
         isPaused = flags.isOn("pause");
-        rate = flags.count("rate", 1);
-        clusterRate = flags.count("catch-up-rate", 1);
+        rate = flags.count("rate", /* min= */ 1);
+        catchUpRate = flags.count("catch-up-rate", /* min= */ 1);
         phase = Duration.ofNanos(flags.nanos("phase"));
         settle = Duration.ofNanos(flags.nanos("settle"));
-        warmUp = flags.count("warm-up", 1);
-        rounds = flags.count("rounds", 1);
+        warmUpPuts = flags.count("warm-up", /* min= */ 1);
+        rounds = flags.count("rounds", /* min= */ 1);
     }
 
     static Command command(Console console) {
@@ -113,7 +121,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     }
 
     private void measureMaintenance(List<Cause> shown) throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.startAll(1)) {
+        try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
             for (PeerCluster peer : running.peers()) {
                 warmUp(peer);
                 ClosedLoop.fill(peer.leader(), CONNECTIONS, data);
@@ -172,7 +180,7 @@ final class DisturbanceCommand extends PeerMeasurement {
 
     private void readSnapshots(ClosedLoop admin) throws IOException, InterruptedException {
         MessageLite request = SnapshotRequest.getDefaultInstance();
-        admin.runFor(MaintenanceGrpc.getSnapshotMethod(), _ -> request, 1, phase)
+        admin.runFor(MaintenanceGrpc.getSnapshotMethod(), _ -> request, /* clients= */ 1, phase)
                 .requireNoFailure();
     }
 
@@ -183,7 +191,11 @@ final class DisturbanceCommand extends PeerMeasurement {
 
     private static void defragment(ClosedLoop admin) throws IOException, InterruptedException {
         MessageLite request = DefragmentRequest.getDefaultInstance();
-        admin.run(MaintenanceGrpc.getDefragmentMethod(), _ -> request, 1, 1);
+        admin.run(
+                MaintenanceGrpc.getDefragmentMethod(),
+                _ -> request,
+                /* clients= */ 1,
+                /* total= */ 1);
     }
 
     private void measureCatchUp() throws IOException, InterruptedException {
@@ -206,17 +218,17 @@ final class DisturbanceCommand extends PeerMeasurement {
     private Disturbance catchUp(PeerCluster peer) throws IOException, InterruptedException {
         Follower follower = Follower.of(peer, isPaused);
         String leader = follower.leader().endpoint();
-        Latencies calm = undisturbed(peer, clusterRate);
+        Latencies calm = undisturbed(peer, catchUpRate);
         long sentBefore = follower.snapshotsSent();
         follower.takeAway();
         follower.writeToLeader(missed, missed.keySpace());
         Disturbance measured;
-        try (PacedPuts puts = new PacedPuts(leader, clusterRate, small.value())) {
+        try (PacedPuts puts = new PacedPuts(leader, catchUpRate, small.value())) {
             runFor(settle);
             measured = Disturbance.by(follower::bringBack, puts, calm);
         }
         // Otherwise the database, and with it a snapshot, would grow from round to round.
-        try (ClosedLoop admin = new ClosedLoop(leader, 1)) {
+        try (ClosedLoop admin = new ClosedLoop(leader, /* connections= */ 1)) {
             compact(admin, peer.status());
         }
         return measured.withSize((double) (follower.snapshotsSent() - sentBefore));
@@ -225,7 +237,7 @@ final class DisturbanceCommand extends PeerMeasurement {
     private void warmUp(PeerCluster peer) throws IOException, InterruptedException {
         progress(peer.name() + " warms up");
         try (ClosedLoop loop = new ClosedLoop(peer.leader(), CONNECTIONS)) {
-            loop.run(Workload.PUT, small, WARM_UP_CLIENTS, warmUp).requireNoFailure();
+            loop.run(Workload.PUT, small, WARM_UP_CLIENTS, warmUpPuts).requireNoFailure();
             compact(loop, peer.status());
         }
     }
@@ -246,7 +258,7 @@ final class DisturbanceCommand extends PeerMeasurement {
                 String.format(
                         Locale.ROOT,
                         "%d puts/s %s; %s, %d rounds",
-                        cause == Cause.CATCH_UP ? clusterRate : rate,
+                        cause == Cause.CATCH_UP ? catchUpRate : rate,
                         cause.when(),
                         load,
                         rounds);

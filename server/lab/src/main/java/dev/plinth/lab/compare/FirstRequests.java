@@ -101,7 +101,10 @@ public record FirstRequests(
         return (System.nanoTime() - start) / 1e6;
     }
 
-    /** As Kubernetes creates an object: a put that requires that the key does not exist. */
+    /**
+     * Creates the key as Kubernetes creates an object: with a put that requires that the key does
+     * not exist.
+     */
     private static void createKey(ManagedChannel channel) {
         Compare isAbsent =
                 Compare.newBuilder()

@@ -40,20 +40,23 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
     }
 
     /**
-     * The writes that a follower misses: one put for each key.
+     * Returns the writes that a follower misses: one put for each key, with as many MiB of values
+     * as {@code --behind} says.
      *
+     * @param sizeFlag the name of the flag with the size of a value
      * @throws CommandFailure if there would be none
      */
     static Workload.Requests missedWrites(ParsedFlags flags, String sizeFlag)
             throws CommandFailure {
         int valueSize = flags.count(sizeFlag, 1);
-        long count = ((long) flags.count("behind", 1) << 20) / valueSize;
+        long count = ((long) flags.count("behind", /* min= */ 1) << 20) / valueSize;
         if (count == 0) {
             throw new CommandFailure("--behind must have room for one value of --" + sizeFlag);
         }
         return Workload.Requests.of(Math.toIntExact(count), valueSize);
     }
 
+    /** Suspends or stops the follower. */
     void takeAway() throws IOException, InterruptedException {
         if (isPaused) {
             process.pause();
@@ -65,7 +68,8 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
     /** Puts to the leader as fast as 16 clients on 8 connections can. */
     void writeToLeader(Workload.Requests requests, long count)
             throws IOException, InterruptedException {
-        ClosedLoop.put(leader.endpoint(), 8, requests, 16, count).requireNoFailure();
+        ClosedLoop.put(leader.endpoint(), /* connections= */ 8, requests, /* clients= */ 16, count)
+                .requireNoFailure();
     }
 
     /** Resumes or restarts the follower, and returns when it has caught up. */
@@ -79,8 +83,8 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
     }
 
     /**
-     * Waits until the member has caught up. It responds to such a read only after it has applied
-     * everything that was committed at the time of the request.
+     * Waits until the follower has caught up. It responds to a linearizable read only after it has
+     * applied everything that was committed at the time of the request.
      */
     void awaitLinearizableRead() {
         long limit = System.nanoTime() + TimeUnit.SECONDS.toNanos(CATCH_UP_LIMIT_SECONDS);
@@ -98,7 +102,7 @@ record Follower(PeerProcess process, PeerProcess leader, boolean isPaused) {
                                             .build());
                     return;
                 } catch (StatusRuntimeException e) {
-                    // A member gives up on such a read after some seconds.
+                    // A member gives up on such a read after some seconds, so try again.
                     if (e.getStatus().getCode() != Status.Code.UNAVAILABLE
                             || System.nanoTime() > limit) {
                         throw e;

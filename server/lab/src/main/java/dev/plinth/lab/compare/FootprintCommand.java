@@ -37,21 +37,21 @@ final class FootprintCommand extends PeerMeasurement {
     private final int clients;
     private final int connections;
     private final int restarts;
-    private final int listed;
+    private final int listedKeys;
     private final int watchers;
     private final int watchedPuts;
 
     private FootprintCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         peerFlags = new PeerFlags(flags);
-        keys = flags.count("keys", 1);
-        valueSize = flags.count("val-size", 0);
-        clients = flags.count("clients", 1);
-        connections = flags.count("conns", 1);
-        restarts = flags.count("restarts", 1);
-        listed = flags.count("list", 0);
-        watchers = flags.count("watchers", 0);
-        watchedPuts = flags.count("watch-puts", 0);
+        keys = flags.count("keys", /* min= */ 1);
+        valueSize = flags.count("val-size", /* min= */ 0);
+        clients = flags.count("clients", /* min= */ 1);
+        connections = flags.count("conns", /* min= */ 1);
+        restarts = flags.count("restarts", /* min= */ 1);
+        listedKeys = flags.count("list", /* min= */ 0);
+        watchers = flags.count("watchers", /* min= */ 0);
+        watchedPuts = flags.count("watch-puts", /* min= */ 0);
     }
 
     static Command command(Console console) {
@@ -89,6 +89,7 @@ final class FootprintCommand extends PeerMeasurement {
             return round(0);
         }
 
+        /** Returns the figures of a round, numbered from 0, and adds the round if it is new. */
         Footprint round(int number) {
             while (rounds.size() <= number) {
                 rounds.add(new Footprint());
@@ -103,7 +104,7 @@ final class FootprintCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.startAll(1)) {
+        try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
             List<Measured> all = new ArrayList<>();
             for (PeerCluster peer : running.peers()) {
                 all.add(new Measured(peer.members().getFirst(), new ArrayList<>()));
@@ -115,6 +116,7 @@ final class FootprintCommand extends PeerMeasurement {
                 step("restart", all, each -> restart(each, each.round(round)));
             }
             step("list", all, this::list);
+            // The watchers are measured in as many rounds as the restarts.
             for (int i = 0; watchers > 0 && i < restarts; i++) {
                 int round = i;
                 step("watch", all, each -> watch(each, each.round(round)));
@@ -128,7 +130,7 @@ final class FootprintCommand extends PeerMeasurement {
                             "%,d keys, values of %d bytes; lists of %,d keys; %,d watchers",
                             keys,
                             valueSize,
-                            listed,
+                            listedKeys,
                             watchers),
                     Footprint.FIGURES,
                     results);
@@ -156,6 +158,7 @@ final class FootprintCommand extends PeerMeasurement {
         measured.first().overwritten = Resident.of(measured.peer());
     }
 
+    /** Puts each key once, and returns the puts per second. */
     private double putAll(PeerProcess peer) throws IOException, InterruptedException {
         return ClosedLoop.put(peer.endpoint(), connections, requests(), clients, keys).perSecond();
     }
@@ -168,13 +171,13 @@ final class FootprintCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         PeerProcess peer = measured.peer();
         long start = System.nanoTime();
-        long ready = peer.restart();
-        into.restartSeconds = ready / 1e9;
+        long readyNanos = peer.restart();
+        into.restartSeconds = readyNanos / 1e9;
         // The first read counts from the start of the new process, not from the end of the old one.
-        long stopping = System.nanoTime() - start - ready;
+        long stoppingNanos = System.nanoTime() - start - readyNanos;
         try (Reader reader = new Reader(peer)) {
-            reader.stub().range(requests().get(0, false));
-            into.firstReadSeconds = (System.nanoTime() - start - stopping) / 1e9;
+            reader.stub().range(requests().get(/* number= */ 0, /* serializable= */ false));
+            into.firstReadSeconds = (System.nanoTime() - start - stoppingNanos) / 1e9;
         }
         into.restarted = Resident.of(peer);
     }
@@ -188,9 +191,9 @@ final class FootprintCommand extends PeerMeasurement {
                             .setKey(ByteString.copyFromUtf8("bench/"))
                             .setRangeEnd(ByteString.copyFromUtf8("bench0"))
                             .build();
-            RangeRequest some = all.toBuilder().setLimit(listed).build();
-            into.listExtraMebibytes = extraOf(peer, reader, some, into);
-            into.listAgainMebibytes = extraOf(peer, reader, some, into);
+            RangeRequest some = all.toBuilder().setLimit(listedKeys).build();
+            into.listExtraMebibytes = measureList(peer, reader, some, into);
+            into.listAgainMebibytes = measureList(peer, reader, some, into);
             RangeRequest count = all.toBuilder().setCountOnly(true).build();
             reader.stub().range(count); // warms up
             long start = System.nanoTime();
@@ -200,10 +203,10 @@ final class FootprintCommand extends PeerMeasurement {
     }
 
     /**
-     * Makes a request, and notes how long it takes. Returns by how many MiB the server's memory
-     * grew meanwhile.
+     * Makes a request, and stores how long it takes in {@code into.listMillis}. Returns by how many
+     * MiB the server's memory grew meanwhile.
      */
-    private static double extraOf(
+    private static double measureList(
             PeerProcess peer, Reader reader, RangeRequest request, Footprint into)
             throws IOException {
         long before = peer.anonymousBytes();

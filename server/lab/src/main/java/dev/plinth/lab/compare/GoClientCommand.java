@@ -27,9 +27,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code bench go-client}: compares servers as users run them, as clusters with TLS that etcd's Go
- * client calls. A <em>round</em> measures one load once. A <em>run</em> starts new servers, and has
- * all rounds of all loads.
+ * {@code bench go-client}: compares servers as users run them: in clusters with TLS, under load
+ * from etcd's Go client. A <em>round</em> measures one load once. A <em>run</em> starts new
+ * servers, and has all rounds of all loads.
  */
 final class GoClientCommand extends PeerMeasurement {
     /** The shortest and the longest time that {@code ctl doctor} looks back. */
@@ -46,9 +46,16 @@ final class GoClientCommand extends PeerMeasurement {
     private final int runs;
     private final int seconds;
     private final int warmUpSeconds;
+
+    /** Whether each round measures a restart itself, instead of the {@link #cases}. */
     private final boolean isRestarted;
+
+    /** Whether each round of the {@link #cases} begins with a restart, and has no warm-up. */
     private final boolean isAfterRestart;
+
+    /** The client that runs {@code ctl doctor}; null without {@code --slow-calls}. */
     private final @Nullable CtlProgram doctor;
+
     private final RatioFiles ratioFiles;
     private final Ratios ratios = new Ratios();
 
@@ -66,7 +73,10 @@ final class GoClientCommand extends PeerMeasurement {
                 List.of(
                         new Figure<>("until ready, s", Restart::readySeconds),
                         new Figure<>("CPU until ready, s", Restart::cpuSeconds),
-                        new Figure<>("first pages per second", r -> r.pages.perSecond(), true),
+                        new Figure<>(
+                                "first pages per second",
+                                r -> r.pages.perSecond(),
+                                /* isRate= */ true),
                         new Figure<>("their p99, ms", r -> r.pages.p99Millis()),
                         new Figure<>("then 30 updates/s: p99, ms", r -> r.updates.p99Millis()),
                         new Figure<>("CPU per update, microseconds", r -> r.updates.cpuMicros()),
@@ -80,13 +90,13 @@ final class GoClientCommand extends PeerMeasurement {
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.raiseQuota();
         peerFlags.useKubeadmSnapshotCount();
-        load = GoLoad.of(flags, flags.count("val-size", 0));
+        load = GoLoad.of(flags, flags.count("val-size", /* min= */ 0));
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
-        members = flags.count("members", 1);
-        rounds = flags.count("rounds", 1);
-        seconds = flags.count("seconds", 1);
-        warmUpSeconds = flags.count("warm-up-seconds", 0);
-        runs = flags.count("runs", 0);
+        members = flags.count("members", /* min= */ 1);
+        rounds = flags.count("rounds", /* min= */ 1);
+        seconds = flags.count("seconds", /* min= */ 1);
+        warmUpSeconds = flags.count("warm-up-seconds", /* min= */ 0);
+        runs = flags.count("runs", /* min= */ 0);
         isRestarted = flags.isOn("restarted");
         isAfterRestart = flags.isOn("after-restart");
         if (isRestarted && isAfterRestart) {
@@ -114,7 +124,7 @@ final class GoClientCommand extends PeerMeasurement {
                                 With --runs, each run starts new processes with new data, for one server at a time and in
                                 alternating order. The last tables have the median and range of the runs and of their ratios.
                                 """)
-                        .flags(Conditions.flags(true))
+                        .flags(Conditions.flags(/* isSecure= */ true))
                         .flags(
                                 GoLoad.PROGRAM,
                                 Flag.texts(
@@ -151,36 +161,45 @@ final class GoClientCommand extends PeerMeasurement {
     private final class Measurement<T> {
         private final String what;
         private final List<Figure<T>> figures;
-        private final @Nullable Case warmUp;
+
+        /** The load that runs before the rounds; null for none. */
+        private final @Nullable Case warmUpLoad;
+
         private final PeerAction<T> round;
-        private final Map<String, List<T>> current = new HashMap<>();
-        private final List<ComparisonTable<T>> finished = new ArrayList<>();
+        private final Map<String, List<T>> currentRun = new HashMap<>();
+        private final List<ComparisonTable<T>> finishedRuns = new ArrayList<>();
 
         Measurement(
-                String what, List<Figure<T>> figures, @Nullable Case warmUp, PeerAction<T> round) {
+                String what,
+                List<Figure<T>> figures,
+                @Nullable Case warmUpLoad,
+                PeerAction<T> round) {
             this.what = what;
             this.figures = figures;
-            this.warmUp = warmUp;
+            this.warmUpLoad = warmUpLoad;
             this.round = round;
         }
 
         void measure(List<PeerCluster> peers) throws IOException, InterruptedException {
-            if (warmUp != null) {
-                warmUp(peers, warmUp, Math.min(warmUpSeconds, seconds));
+            if (warmUpLoad != null) {
+                warmUp(peers, warmUpLoad, Math.min(warmUpSeconds, seconds));
             }
-            current.putAll(inRounds(what, rounds, peers, round));
+            currentRun.putAll(inRounds(what, rounds, peers, round));
         }
 
-        /** Prints the run in which all peers have just been measured. */
+        /**
+         * Ends the run in which all peers have just been measured. Prints its table, and returns
+         * it.
+         */
         ComparisonTable<T> finishRun(String titleEnd) {
             Map<String, List<T>> inOrder = new LinkedHashMap<>();
-            peerFlags.names().forEach(name -> inOrder.put(name, current.remove(name)));
-            finished.add(print(title(rounds + " rounds" + titleEnd), figures, inOrder));
-            return finished.getLast();
+            peerFlags.names().forEach(name -> inOrder.put(name, currentRun.remove(name)));
+            finishedRuns.add(print(title(rounds + " rounds" + titleEnd), figures, inOrder));
+            return finishedRuns.getLast();
         }
 
         RunsTable<T> allRuns() {
-            return new RunsTable<>(title(runs + " runs"), finished);
+            return new RunsTable<>(title(runs + " runs"), finishedRuns);
         }
 
         private String title(String end) {
@@ -204,21 +223,28 @@ final class GoClientCommand extends PeerMeasurement {
         if (isRestarted) {
             return List.of(
                     new Measurement<>(
-                            withSize("just restarted"), Restart.FIGURES, null, this::restart));
+                            withSize("just restarted"),
+                            Restart.FIGURES,
+                            /* warmUpLoad= */ null,
+                            this::restart));
         }
         return cases.stream().<Measurement<?>>map(this::measurement).toList();
     }
 
     private Measurement<GoLoad.Round> measurement(Case each) {
+        // LARGE has its own size of values, which its title names.
         String what = each == Case.LARGE ? each.title : withSize(each.title);
         return isAfterRestart
                 ? new Measurement<>(
                         what + ", after a restart",
                         GoLoad.Round.FIGURES,
-                        null,
+                        /* warmUpLoad= */ null,
                         peer -> afterRestart(peer, each))
                 : new Measurement<>(
-                        what, GoLoad.Round.FIGURES, each, peer -> round(peer, each, seconds));
+                        what,
+                        GoLoad.Round.FIGURES,
+                        /* warmUpLoad= */ each,
+                        peer -> round(peer, each, seconds));
     }
 
     private void measureTogether(List<Measurement<?>> measurements)
@@ -227,7 +253,7 @@ final class GoClientCommand extends PeerMeasurement {
             prepare(running.peers());
             for (Measurement<?> each : measurements) {
                 each.measure(running.peers());
-                ratios.add(each.finishRun(""));
+                ratios.add(each.finishRun(/* titleEnd= */ ""));
             }
         }
     }
@@ -270,20 +296,20 @@ final class GoClientCommand extends PeerMeasurement {
         return title + ", values of " + load.valueBytes() + " bytes";
     }
 
-    private void warmUp(List<PeerCluster> peers, Case with, int forSeconds)
+    private void warmUp(List<PeerCluster> peers, Case loadCase, int forSeconds)
             throws IOException, InterruptedException {
         if (forSeconds > 0) {
             for (PeerCluster peer : peers) {
-                progress(with.title + ": " + peer.name() + " warms up");
-                var _ = load.measure(peer, with, forSeconds);
+                progress(loadCase.title + ": " + peer.name() + " warms up");
+                var _ = load.measure(peer, loadCase, forSeconds);
             }
         }
     }
 
-    private GoLoad.Round afterRestart(PeerCluster peer, Case with)
+    private GoLoad.Round afterRestart(PeerCluster peer, Case loadCase)
             throws IOException, InterruptedException {
         peer.startAgain();
-        GoLoad.Round round = round(peer, with, SINCE_SECONDS_MAX);
+        GoLoad.Round round = round(peer, loadCase, SINCE_SECONDS_MAX);
         peer.stop();
         return round;
     }
@@ -295,15 +321,15 @@ final class GoClientCommand extends PeerMeasurement {
      * @param sinceSeconds how far {@code ctl doctor} may look back without finding the calls of
      *     other loads
      */
-    private GoLoad.Round round(PeerCluster peer, Case with, int sinceSeconds)
+    private GoLoad.Round round(PeerCluster peer, Case loadCase, int sinceSeconds)
             throws IOException, InterruptedException {
-        GoLoad.Round round = load.measure(peer, with, seconds);
+        GoLoad.Round round = load.measure(peer, loadCase, seconds);
         if (doctor != null && peer.name().equals(peerFlags.names().getLast())) {
             int since = Math.clamp(sinceSeconds, SINCE_SECONDS_MIN, SINCE_SECONDS_MAX);
             String[] request = {"doctor", "--slow-calls", "--since=" + since + "s"};
             try {
                 String causes = doctor.run(peer.clientUrls(), peer.certificate(), request);
-                print("slow calls, " + with.title + "\n" + causes);
+                print("slow calls, " + loadCase.title + "\n" + causes);
             } catch (IOException e) {
                 // The figures have taken minutes, and are right without the causes.
                 progress("--slow-calls: " + e.getMessage());

@@ -20,7 +20,7 @@ import java.util.Objects;
  * Runs go-load (src/main/go), which calls a cluster with etcd's Go client.
  *
  * @param valueBytes size of a value, unless a load has its own
- * @param isNice whether it runs at the lowest priority
+ * @param isNice whether go-load runs at the lowest priority
  */
 public record GoLoad(Path program, int valueBytes, boolean isNice) {
     public static final Flag PROGRAM =
@@ -29,7 +29,10 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     /** The line that go-load prints first, when its connections are open. */
     public static final String STARTED = "started";
 
-    /** The loads. Updates are transactions with a guard, as an API server sends them. */
+    /**
+     * The loads. Updates are transactions that compare a revision first, as a Kubernetes API server
+     * sends them.
+     */
     enum Case {
         UPDATES("updates, 64 clients, 3 watchers", "-work update -clients 64 -watchers 3"),
         ONE_CLIENT("updates, 1 client", "-work update -clients 1"),
@@ -51,6 +54,9 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     /**
      * The figures of one server in one round. CPU time, switches and memory are those of all
      * members.
+     *
+     * @param cpuMicros CPU time per call
+     * @param switches context switches per call
      */
     record Round(
             double perSecond,
@@ -62,7 +68,7 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
             double anonymousMegabytes) {
         static final List<Figure<Round>> FIGURES =
                 List.of(
-                        new Figure<>("calls per second", Round::perSecond, true),
+                        new Figure<>("calls per second", Round::perSecond, /* isRate= */ true),
                         new Figure<>("latency p50, ms", Round::p50Millis),
                         new Figure<>("latency p99, ms", Round::p99Millis),
                         new Figure<>("latency p99.9, ms", Round::p999Millis),
@@ -72,7 +78,7 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     }
 
     GoLoad(Path program, int valueBytes) {
-        this(program, valueBytes, false);
+        this(program, valueBytes, /* isNice= */ false);
     }
 
     public static GoLoad of(ParsedFlags flags, int valueBytes) throws CommandFailure {
@@ -86,7 +92,7 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     }
 
     GoLoad atLowestPriority() {
-        return new GoLoad(program, valueBytes, true);
+        return new GoLoad(program, valueBytes, /* isNice= */ true);
     }
 
     /** Writes each key once. */
@@ -110,8 +116,8 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
     }
 
     /**
-     * Runs go-load to its end. Its result line has the number of calls, their seconds, and the p50
-     * and p99 in milliseconds. The next line has the p99.9.
+     * Runs go-load to its end. Its result line has the number of calls, the seconds that they took
+     * in all, and the p50 and p99 in milliseconds. The next line has the p99.9.
      */
     private Round run(PeerCluster peer, String flags) throws IOException, InterruptedException {
         Process process = start(peer, flags);
@@ -122,6 +128,7 @@ public record GoLoad(Path program, int valueBytes, boolean isNice) {
             ContextSwitches switches = new ContextSwitches(peer.pids());
             String result;
             double cpuSeconds;
+            // The switches are counted until this block closes the counter.
             try (switches) {
                 result = output.readLine();
                 cpuSeconds = peer.cpuSeconds() - cpuBefore;

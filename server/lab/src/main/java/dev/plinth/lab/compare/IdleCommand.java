@@ -32,8 +32,8 @@ final class IdleCommand extends PeerMeasurement {
     private IdleCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         peerFlags = new PeerFlags(flags);
-        rounds = flags.count("rounds", 1);
-        seconds = flags.count("seconds", 0);
+        rounds = flags.count("rounds", /* min= */ 1);
+        seconds = flags.count("seconds", /* min= */ 0);
     }
 
     static Command command(Console console) {
@@ -57,7 +57,7 @@ final class IdleCommand extends PeerMeasurement {
         Map<String, List<Resident>> results = new LinkedHashMap<>();
         for (int round = 1; round <= rounds; round++) {
             progress("round " + round + " of " + rounds);
-            try (PeerFlags.Running running = peerFlags.startAll(1)) {
+            try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
                 runFor(Duration.ofSeconds(seconds));
                 for (PeerCluster peer : running.peers()) {
                     results.computeIfAbsent(peer.name(), _ -> new ArrayList<>())

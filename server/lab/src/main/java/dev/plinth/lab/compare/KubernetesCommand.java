@@ -28,13 +28,14 @@ import org.jspecify.annotations.Nullable;
  * running already.
  */
 final class KubernetesCommand extends PeerMeasurement {
+    // Kubernetes' objective: 99 % of the writes take less than a second.
     private static final double OBJECTIVE_MILLIS = 1000;
     private static final double OBJECTIVE_PERCENT = 99;
 
     /** Keeps the load's keys apart from those of a real API server. */
     private static final Bytes NAMESPACE = Bytes.of("plinth-bench");
 
-    /** The servers to start. It has none if {@link #running} is the target. */
+    /** The servers to start; none if the command measures {@link #running} instead. */
     private final PeerFlags peerFlags;
 
     private final @Nullable RunningCluster running;
@@ -51,11 +52,11 @@ final class KubernetesCommand extends PeerMeasurement {
         conditions = Conditions.of(flags);
         peerFlags = new PeerFlags(flags, conditions);
         running = isGiven(RunningCluster.ENDPOINTS, flags) ? new RunningCluster(flags) : null;
-        nodes = flags.count("nodes", 1);
-        watchers = flags.count("watchers", 0);
-        members = flags.count("members", 1);
-        rounds = flags.count("rounds", 1);
-        seconds = flags.count("seconds", 1);
+        nodes = flags.count("nodes", /* min= */ 1);
+        watchers = flags.count("watchers", /* min= */ 0);
+        members = flags.count("members", /* min= */ 1);
+        rounds = flags.count("rounds", /* min= */ 1);
+        seconds = flags.count("seconds", /* min= */ 1);
     }
 
     private static boolean isGiven(Flag flag, ParsedFlags flags) {
@@ -71,7 +72,7 @@ final class KubernetesCommand extends PeerMeasurement {
         if (!startsPeers && isGiven(PeerFlags.DIR, flags)) {
             throw new CommandFailure("--dir needs --peer");
         }
-        for (Flag flag : Conditions.flags(true)) {
+        for (Flag flag : Conditions.flags(/* isSecure= */ true)) {
             if (!startsPeers && isGiven(flag, flags)) {
                 throw new CommandFailure("--" + flag.name() + " needs --peer");
             }
@@ -108,7 +109,7 @@ final class KubernetesCommand extends PeerMeasurement {
                                 """)
                         .flags(PeerFlags.PEER, PeerFlags.DIR, RunningCluster.ENDPOINTS)
                         .flags(RunningCluster.TLS.toArray(Flag[]::new))
-                        .flags(Conditions.flags(true))
+                        .flags(Conditions.flags(/* isSecure= */ true))
                         .flags(
                                 Flag.count("nodes", 1000, "Nodes of the Kubernetes cluster"),
                                 Flag.count(
@@ -143,7 +144,7 @@ final class KubernetesCommand extends PeerMeasurement {
         try (PeerFlags.Running started = peerFlags.startAll(members)) {
             try {
                 for (PeerCluster peer : started.peers()) {
-                    ClusterLoad load = load(peer::connect);
+                    ClusterLoad load = newLoad(peer::connect);
                     all.add(new Measured(peer.name(), peer, load));
                 }
                 results = measure(all);
@@ -156,9 +157,9 @@ final class KubernetesCommand extends PeerMeasurement {
 
     private void measureRunning(RunningCluster cluster)
             throws IOException, InterruptedException, CommandFailure {
-        try (ClusterLoad load = load(() -> cluster.connect().namespace(NAMESPACE))) {
-            List<Measured> one = List.of(new Measured("cluster", null, load));
-            // An earlier run may have been killed.
+        try (ClusterLoad load = newLoad(() -> cluster.connect().namespace(NAMESPACE))) {
+            List<Measured> one = List.of(new Measured("cluster", /* peer= */ null, load));
+            // Delete the keys that an earlier run has left behind if it was killed.
             load.clear();
             Map<String, List<KubernetesRound>> results;
             try {
@@ -172,7 +173,7 @@ final class KubernetesCommand extends PeerMeasurement {
         }
     }
 
-    private ClusterLoad load(Supplier<PlinthClient> connect) {
+    private ClusterLoad newLoad(Supplier<PlinthClient> connect) {
         return new ClusterLoad(
                 new SystemClock(), RandomGenerator.getDefault(), nodes, watchers, connect);
     }

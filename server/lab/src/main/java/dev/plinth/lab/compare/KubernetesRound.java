@@ -10,8 +10,9 @@ import java.util.List;
  * The results of one server in one round of {@code bench kubernetes}.
  *
  * @param seconds for how many seconds new requests were started
- * @param cpuSeconds of all members; NaN if unknown
- * @param anonymousBytes memory of all members at the end; NaN if unknown
+ * @param cpuSeconds CPU time of all members; NaN if unknown
+ * @param anonymousBytes resident memory of all members at the end, without mapped files; NaN if
+ *     unknown
  */
 record KubernetesRound(RequestTimes times, int seconds, double cpuSeconds, double anonymousBytes) {
     static final List<Figure<KubernetesRound>> FIGURES = figures();

@@ -25,11 +25,14 @@ import java.util.concurrent.Future;
  * keeps.
  */
 final class NeighbourCommand extends PeerMeasurement {
+    /** The flags of go-load for the polite client. */
     private static final String POLITE = "-work update -clients 8 -rate 50 -prefix /polite/";
 
-    /** The hog begins so much earlier than the polite client, and ends so much later. */
+    /** The hog begins this much earlier than the polite client, and ends this much later. */
     private static final int MARGIN_SECONDS = 1;
 
+    // The target: beside the hog, the polite client's p99 is at most 15 ms or 5 times its p99
+    // alone, whichever is more, and the hog keeps 80 % of its rate.
     private static final double P99_MILLIS_MAX = 15;
     private static final double P99_TIMES_MAX = 5;
     private static final double KEPT_PERCENT_MIN = 80;
@@ -60,8 +63,10 @@ final class NeighbourCommand extends PeerMeasurement {
                         new Figure<>("beside the hog: p50, ms", r -> r.polite.p50Millis()),
                         new Figure<>("beside the hog: p99, ms", r -> r.polite.p99Millis()),
                         new Figure<>(
-                                "hog alone: calls per second", r -> r.hogAlone.perSecond(), true),
-                        new Figure<>("hog keeps, %", Round::keptPercent, true));
+                                "hog alone: calls per second",
+                                r -> r.hogAlone.perSecond(),
+                                /* isRate= */ true),
+                        new Figure<>("hog keeps, %", Round::keptPercent, /* isRate= */ true));
 
         double keptPercent() {
             return 100 * hog.perSecond() / hogAlone.perSecond();
@@ -87,12 +92,12 @@ final class NeighbourCommand extends PeerMeasurement {
         conditions = Conditions.of(flags);
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.raiseQuota();
-        load = GoLoad.of(flags, 4096);
+        load = GoLoad.of(flags, /* valueBytes= */ 4096);
         hogs = flags.choices("hog", Hog.values(), PeerMeasurement::word);
-        members = flags.count("members", 1);
-        rounds = flags.count("rounds", 1);
-        seconds = flags.count("seconds", 1);
-        warmUpSeconds = flags.count("warm-up-seconds", 0);
+        members = flags.count("members", /* min= */ 1);
+        rounds = flags.count("rounds", /* min= */ 1);
+        seconds = flags.count("seconds", /* min= */ 1);
+        warmUpSeconds = flags.count("warm-up-seconds", /* min= */ 0);
     }
 
     static Command command(Console console) {
@@ -106,7 +111,7 @@ final class NeighbourCommand extends PeerMeasurement {
                         machine. Each round starts a new cluster. The target is a p99 of at most 15 ms, or five
                         times the p99 alone, while the hog keeps 80 % of its rate.
                         """);
-        command.flags(Conditions.flags(false))
+        command.flags(Conditions.flags(/* isSecure= */ false))
                 .flags(
                         GoLoad.PROGRAM,
                         Flag.texts("hog", "lists,large,small", "Hogs to measure"),

@@ -30,7 +30,10 @@ final class NewMember {
      *
      * @param mebibytes size of the database
      * @param seconds from the start of the process until it has everything and serves
-     * @param copySeconds for a durable copy of the database to the new member's disk
+     * @param copySeconds how long a durable copy of the database file to the new member's disk
+     *     takes, for comparison
+     * @param before the puts before the member was added
+     * @param during the puts while it joined
      */
     record Round(
             double mebibytes,
@@ -42,11 +45,12 @@ final class NewMember {
                 List.of(
                         new Figure<>("database, MiB", Round::mebibytes),
                         new Figure<>("serves after, s", Round::seconds),
-                        new Figure<>("MiB/s", each -> each.mebibytes / each.seconds, true),
+                        new Figure<>(
+                                "MiB/s", each -> each.mebibytes / each.seconds, /* isRate= */ true),
                         new Figure<>(
                                 "MiB/s of a plain copy",
                                 each -> each.mebibytes / each.copySeconds,
-                                true),
+                                /* isRate= */ true),
                         new Figure<>("put p50: before, ms", each -> each.before.millisAt(50)),
                         new Figure<>("put p50: meanwhile, ms", each -> each.during.millisAt(50)),
                         new Figure<>("put p99: before, ms", each -> each.before.millisAt(99)),
@@ -62,18 +66,19 @@ final class NewMember {
     private final Path dataDir;
 
     /**
-     * Removes a follower from a cluster of three.
+     * Removes a follower from a cluster of three. {@link #join} reuses its name and ports for the
+     * new member.
      *
-     * @param folder an empty one, for the data of the new member
+     * @param folder an empty folder for the data of the new member
      */
     NewMember(PeerCluster cluster, Path folder) throws IOException, InterruptedException {
         this.cluster = cluster;
         this.dataDir = folder.resolve("new.etcd");
-        this.follower = Follower.of(cluster, false);
-        remove();
+        this.follower = Follower.of(cluster, /* isPaused= */ false);
+        stopAndRemove();
     }
 
-    private void remove() throws IOException, InterruptedException {
+    private void stopAndRemove() throws IOException, InterruptedException {
         long id =
                 follower.process()
                         .status(PeerCluster.STATUS_LIMIT_SECONDS)
@@ -87,8 +92,8 @@ final class NewMember {
 
     private void call(MethodDescriptor<?, ?> method, MessageLite request)
             throws IOException, InterruptedException {
-        try (ClosedLoop admin = new ClosedLoop(leader(), 1)) {
-            admin.run(method, _ -> request, 1, 1);
+        try (ClosedLoop admin = new ClosedLoop(leader(), /* connections= */ 1)) {
+            admin.run(method, _ -> request, /* clients= */ 1, /* total= */ 1);
         }
     }
 
@@ -104,9 +109,9 @@ final class NewMember {
                 new PacedPuts(
                         leader(),
                         putsPerSecond,
-                        Workload.Requests.of(1, PacedPuts.VALUE_BYTES).value())) {
+                        Workload.Requests.of(/* keySpace= */ 1, PacedPuts.VALUE_BYTES).value())) {
             // The wait before the phase lets the disk finish earlier work.
-            Latencies before = puts.measurePhase(phase, phase);
+            Latencies before = puts.measurePhase(/* settle= */ phase, phase);
             call(
                     ClusterGrpc.getMemberAddMethod(),
                     MemberAddRequest.newBuilder().addPeerURLs(member.peerUrl()).build());
@@ -123,7 +128,7 @@ final class NewMember {
                             puts,
                             before);
         }
-        remove();
+        stopAndRemove();
         Folders.delete(dataDir);
         Path database = follower.leader().databaseFile();
         return new Round(

@@ -75,7 +75,7 @@ public final class PeerCluster implements AutoCloseable {
     static PeerCluster start(
             String name, String command, Path folder, int members, Conditions conditions)
             throws IOException, InterruptedException {
-        return start(name, command, folder, members, conditions, false);
+        return start(name, command, folder, members, conditions, /* hasOwnHosts= */ false);
     }
 
     /**
@@ -128,6 +128,8 @@ public final class PeerCluster implements AutoCloseable {
     private void prepareMember() throws IOException {
         int i = members.size();
         int clientPort = ports.get(PORTS_PER_MEMBER * i);
+        // The member listens for other members at clientPort + 1. A delayed link listens at
+        // clientPort + 2.
         int advertised = clientPort + (links == null ? 1 : 2);
         if (links != null) {
             links.forward(advertised, clientPort + 1);
@@ -149,7 +151,10 @@ public final class PeerCluster implements AutoCloseable {
                         ResourceLimits.MOUNT, conditions, ResourceLimits.deviceOf(folder)));
     }
 
-    /** Adds the cluster's only replica, and returns it when it serves. Not with TLS. */
+    /**
+     * Adds a read replica, which is a learner that serves all calls, and returns it when it serves.
+     * This works only once, and not with TLS.
+     */
     PeerProcess addReplica() throws IOException, InterruptedException {
         String leader = leader();
         prepareMember();
@@ -181,7 +186,9 @@ public final class PeerCluster implements AutoCloseable {
         }
     }
 
-    /** Starts a member, with more flags than the others, and does not wait for it. */
+    /**
+     * Starts a member with the cluster's command and {@code moreFlags}, and does not wait for it.
+     */
     void launch(PeerProcess member, String... moreFlags) throws IOException {
         List<String> flags = new ArrayList<>(List.of(moreFlags));
         if (certificate != null) {
@@ -244,7 +251,7 @@ public final class PeerCluster implements AutoCloseable {
     }
 
     /**
-     * The leader.
+     * Asks the members which of them leads.
      *
      * @throws IOException if no member knows one
      */

@@ -33,7 +33,9 @@ public final class PeerFlags {
                     "",
                     "Folder for the data, on the disk to measure; default is a new one in the current folder");
 
+    /** The command that starts a member, by the name of the peer. */
     private final Map<String, String> peers;
+
     private final @Nullable Path folder;
     private final Conditions conditions;
     private boolean hasOwnHosts;
@@ -62,7 +64,11 @@ public final class PeerFlags {
         return commands;
     }
 
-    /** The running servers. Closing stops them and deletes their data. */
+    /**
+     * The running servers. Closing stops them and deletes their data.
+     *
+     * @param data the temporary folder with the data directories of all members
+     */
     public record Running(Path data, List<PeerCluster> peers) implements AutoCloseable {
         /** The cluster of the one server that {@link #startAlone} has started. */
         public PeerCluster only() {
@@ -82,7 +88,7 @@ public final class PeerFlags {
         }
     }
 
-    /** Adds a flag to the commands that do not have it. */
+    /** Adds a flag to each peer's command, unless the command has it already. */
     public void addUnlessGiven(String flag, Object value) {
         peers.replaceAll((_, command) ->
                 command.contains(flag) ? command : command + " " + flag + "=" + value);

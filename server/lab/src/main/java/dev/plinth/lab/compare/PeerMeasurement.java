@@ -46,8 +46,9 @@ public abstract class PeerMeasurement {
     }
 
     /**
-     * Lets a command run a measurement. The exit code is 1 after an I/O error, and 2 after wrong
-     * usage. The command has none of the flags of the other benchmarks.
+     * Makes the command run the measurement that {@code kind} creates. The exit code is 1 after an
+     * I/O error, and 2 after wrong usage. The command has none of the flags of the other
+     * benchmarks.
      */
     public static Command runs(Command command, Console console, Kind kind) {
         return command.plinthVersion()
@@ -70,7 +71,12 @@ public abstract class PeerMeasurement {
         T of(PeerCluster peer) throws IOException, InterruptedException;
     }
 
-    /** Measures the peers in turn, round by round. Returns the rounds by the peers' names. */
+    /**
+     * Measures the peers in turn, round by round. Returns the results of all rounds, by the peers'
+     * names.
+     *
+     * @param what names the measurement in progress messages
+     */
     final <T> Map<String, List<T>> inRounds(
             String what, int rounds, List<PeerCluster> peers, PeerAction<T> measure)
             throws IOException, InterruptedException {
@@ -89,7 +95,7 @@ public abstract class PeerMeasurement {
         Thread.sleep(time);
     }
 
-    /** How a choice is written on the command line. */
+    /** Returns an enum constant as the command line spells it: in lower case, with hyphens. */
     public static String word(Enum<?> choice) {
         return choice.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }

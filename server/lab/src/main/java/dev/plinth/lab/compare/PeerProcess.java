@@ -50,10 +50,10 @@ public final class PeerProcess extends MemberProcess {
     /**
      * Creates a member that does not run yet.
      *
-     * @param name of the server under test
-     * @param number 1 for its first member
+     * @param name the name of the server under test, which all its members share
+     * @param number the member's number, from 1
      * @param advertisedPeerPort the port that the other members dial
-     * @param clientTls how to connect to it; null for plain text
+     * @param clientTls how to connect to the member; null for plain text
      * @param reaper ends the member if the benchmark is killed
      */
     PeerProcess(
@@ -155,8 +155,8 @@ public final class PeerProcess extends MemberProcess {
     }
 
     /**
-     * Replaces the process by one that starts with {@code --take-over}, and returns when that
-     * serves and the old one has ended.
+     * Replaces the process by one that starts with {@code --take-over}, and returns when the new
+     * process serves and the old one has ended.
      *
      * @throws IOException if the new one fails
      */
@@ -165,7 +165,7 @@ public final class PeerProcess extends MemberProcess {
                 ProcessHandle.of(pid()).orElseThrow(() -> new IOException(name + " has exited"));
         Process next = launch(nextProcess("--take-over"));
         try {
-            // Polling the log would take processor time from the servers.
+            // Wait for an exit, because polling the log would take processor time from the servers.
             CompletableFuture.anyOf(old.onExit(), next.onExit())
                     .get(START_LIMIT.toSeconds(), TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException _) {
@@ -189,7 +189,7 @@ public final class PeerProcess extends MemberProcess {
         Disk disk = new LinuxDisk();
         try (Stream<Path> paths = Files.walk(dataDir())) {
             for (Path path : paths.filter(Files::isRegularFile).toList()) {
-                try (DiskFile file = disk.open(path, 0, OpenFlag.READ)) {
+                try (DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ)) {
                     file.fdatasync(); // dirty pages would stay
                     file.dropCache(0, file.size());
                 }
@@ -221,7 +221,7 @@ public final class PeerProcess extends MemberProcess {
     double cpuSeconds() throws IOException {
         String stat = Files.readString(proc("stat"));
         // The program's name, in parentheses, comes before these fields and may contain spaces.
-        // Fields 11 and 12 are the times in user and system mode.
+        // Counted from 0 after the name, fields 11 and 12 are the times in user and system mode.
         String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND;
     }

@@ -20,6 +20,11 @@ import java.util.concurrent.TimeUnit;
  * What one put costs a cluster, as {@code bench counts} measures it. Each count is divided among
  * the methods or threads that caused it. One copy means that all bytes of the value were copied
  * once.
+ *
+ * @param followersCopies the copies of all followers together
+ * @param followerObjects the objects that a single follower allocates
+ * @param switches the context switches of all members
+ * @param voluntarySwitches those context switches in which a thread waits
  */
 record PutCounts(
         Tally leaderCopies,
@@ -58,10 +63,16 @@ record PutCounts(
     /** Fills the values whose copies {@link CopyCounter} does not count. */
     private static final byte UNMARKED = 'v';
 
-    /** Members pack and flush a value many entries after its put. */
+    /**
+     * Members still copy a value many entries after its put, for example into the database file.
+     * These further puts make them finish that.
+     */
     private static final int SETTLING_PUTS = 90;
 
-    /** A new cluster keeps the first MiB of its log in memory, unlike later entries. */
+    /**
+     * A new cluster keeps the first MiB of its log in memory, unlike later entries. These puts get
+     * it past that.
+     */
     private static final int WARM_UP_PUTS = 300;
 
     /** After the last put, members are not idle until all have applied it. */
@@ -71,7 +82,7 @@ record PutCounts(
      * Counts one thing after the other, so that no counter sees the work of another. Copies come
      * first, because the last ones are made long after their put.
      *
-     * @param peer was started with the option of {@code counters}
+     * @param peer a cluster whose members were started with {@link Counters#javaOption}
      */
     static PutCounts of(PeerCluster peer, Counters counters, int puts)
             throws IOException, InterruptedException {
@@ -100,6 +111,7 @@ record PutCounts(
             Tally voluntary =
                     perPut(busySwitches.voluntary(), busy, idleSwitches.voluntary(), idle, puts);
 
+            // Count the allocated objects.
             counters.startRecording(leader);
             counters.startRecording(follower);
             busy = put(client, puts, UNMARKED);
@@ -133,7 +145,8 @@ record PutCounts(
         Bytes value = Bytes.copyOf(bytes);
         Instant from = Instant.now();
         for (int i = 0; i < puts; i++) {
-            // A late put does not make the next ones hurry, because they would share wake-ups.
+            // After a late put, the next ones do not come faster: puts that are close together
+            // would share context switches.
             long next = System.nanoTime() + TimeUnit.SECONDS.toNanos(1) / PUTS_PER_SECOND;
             var _ = client.kv().put(Bytes.of("/registry/pods/default/pod-" + i % KEYS), value);
             TimeUnit.NANOSECONDS.sleep(next - System.nanoTime());
@@ -166,7 +179,7 @@ record PutCounts(
         return whileBusy.plus(whileIdle.times(-share)).times(1.0 / puts);
     }
 
-    /** Lists what is behind each count. */
+    /** Lists the methods or threads that caused each count. */
     String sites(String peer) {
         return String.join(
                 "\n",

@@ -64,11 +64,11 @@ final class ReplicaCommand extends PeerMeasurement {
     private ReplicaCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         peerFlags = new PeerFlags(flags);
-        watchers = flags.count("watchers", KEYS);
-        rate = flags.count("rate", 1);
-        rounds = flags.count("rounds", 1);
-        seconds = flags.count("seconds", 1);
-        warmUpPuts = flags.count("warm-up", 1);
+        watchers = flags.count("watchers", /* min= */ KEYS);
+        rate = flags.count("rate", /* min= */ 1);
+        rounds = flags.count("rounds", /* min= */ 1);
+        seconds = flags.count("seconds", /* min= */ 1);
+        warmUpPuts = flags.count("warm-up", /* min= */ 1);
     }
 
     static Command command(Console console) {
@@ -109,7 +109,7 @@ final class ReplicaCommand extends PeerMeasurement {
     private void measure(PeerCluster peer) throws IOException, InterruptedException {
         PeerProcess replica = peer.addReplica();
         progress(peer.name() + " warms up");
-        try (ClosedLoop loop = new ClosedLoop(peer.leader(), 1)) {
+        try (ClosedLoop loop = new ClosedLoop(peer.leader(), /* connections= */ 1)) {
             loop.run(KVGrpc.getPutMethod(), this::put, WARM_UP_CLIENTS, warmUpPuts)
                     .requireNoFailure();
         }
@@ -151,7 +151,7 @@ final class ReplicaCommand extends PeerMeasurement {
     private Cost round(PeerProcess leader, PeerProcess replica, Place place)
             throws IOException, InterruptedException {
         int count = place == Place.NOWHERE ? 0 : watchers;
-        try (WatchFanOut open =
+        try (WatchFanOut fanOut =
                 new WatchFanOut(
                         (place == Place.LEADER ? leader : replica).endpoint(),
                         number ->
@@ -171,7 +171,8 @@ final class ReplicaCommand extends PeerMeasurement {
             if (done.failures() > 0) {
                 throw new IOException("a put failed: " + done.firstError());
             }
-            open.awaitEvents(done.count() * (count / KEYS));
+            // Each put causes an event for each watcher of its key.
+            fanOut.awaitEvents(done.count() * (count / KEYS));
             return new Cost(
                     (leader.cpuSeconds() - leaderBefore) * 1e6 / done.count(),
                     (replica.cpuSeconds() - replicaBefore) * 1e6 / done.count());

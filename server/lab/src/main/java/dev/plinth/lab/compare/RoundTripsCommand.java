@@ -50,12 +50,14 @@ final class RoundTripsCommand extends PeerMeasurement {
         if (roundTrip.toMillis() < 1 || roundTrip.toMillis() > HEARTBEAT_MILLIS) {
             throw new CommandFailure("--round-trip must be between 1ms and 500ms");
         }
-        conditions = new Conditions(false, 0, 0, roundTrip);
+        conditions =
+                new Conditions(
+                        /* isSecure= */ false, /* milliCores= */ 0, /* diskWrites= */ 0, roundTrip);
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.addUnlessGiven("--heartbeat-interval", HEARTBEAT_MILLIS);
         peerFlags.addUnlessGiven("--election-timeout", ELECTION_MILLIS);
-        members = flags.count("members", 2);
-        calls = flags.count("calls", 1);
+        members = flags.count("members", /* min= */ 2);
+        calls = flags.count("calls", /* min= */ 1);
         isAtReplica = flags.isOn("replica");
     }
 
@@ -100,6 +102,8 @@ final class RoundTripsCommand extends PeerMeasurement {
                 }
             }
         }
+        // Each line of the table takes only its own samples. It gives NaN for the others, which the
+        // table leaves out.
         List<Figure<Sample>> figures =
                 samples.values().stream()
                         .flatMap(List::stream)
@@ -128,7 +132,7 @@ final class RoundTripsCommand extends PeerMeasurement {
             SingleCalls.warmUp(leader);
             SingleCalls.warmUp(follower);
             SingleCalls timed = new SingleCalls(leader, conditions.roundTrip(), calls);
-            // Members go on compiling after the burst, which would slow down the first figure.
+            // Drop the first results, because the members go on compiling after the warm-up.
             var _ = timed.puts(follower);
             var _ = timed.gets(follower);
             progress(peer.name() + " is measured");

@@ -34,13 +34,18 @@ import org.jspecify.annotations.Nullable;
 final class ScaleCommand extends PeerMeasurement {
     private static final int CONNECTIONS = 16;
 
-    /** More than any server needs for a key and its revision, with half-empty pages. */
+    /**
+     * For the quota: more than any server needs for a key and its revision, with half-empty pages.
+     */
     private static final long BYTES_PER_KEY = 512;
 
-    /** The bytes that a key takes in the database file, without its value. */
+    /**
+     * For the check of free disk space: the bytes that a key takes in the database file, without
+     * its value.
+     */
     private static final long STORED_KEY_BYTES = 80;
 
-    /** Room for the puts of the rounds. */
+    /** The part of the quota that is left for the puts of the rounds. */
     private static final long SPARE_BYTES = 4L << 30;
 
     private enum Case {
@@ -51,17 +56,22 @@ final class ScaleCommand extends PeerMeasurement {
         CHURN
     }
 
+    /** The results of one round of the case {@code rates}, with few keys and with many. */
     private record Rates(LoadResult few, LoadResult many) {
         static final List<Figure<Rates>> FIGURES =
                 List.of(
                         new Figure<>(
-                                "calls per second: few keys", each -> each.few.perSecond(), true),
+                                "calls per second: few keys",
+                                each -> each.few.perSecond(),
+                                /* isRate= */ true),
                         new Figure<>(
-                                "calls per second: many keys", each -> each.many.perSecond(), true),
+                                "calls per second: many keys",
+                                each -> each.many.perSecond(),
+                                /* isRate= */ true),
                         new Figure<>(
                                 "many keys to few keys",
                                 each -> each.many.perSecond() / each.few.perSecond(),
-                                true),
+                                /* isRate= */ true),
                         new Figure<>("p99: few keys, ms", each -> p99(each.few)),
                         new Figure<>("p99: many keys, ms", each -> p99(each.many)),
                         new Figure<>("p99: many to few", each -> p99(each.many) / p99(each.few)));
@@ -86,12 +96,15 @@ final class ScaleCommand extends PeerMeasurement {
     private final boolean isScattered;
     private final int clients;
     private final int rounds;
-    private final Duration round;
+    private final Duration roundLength;
     private final Duration warmUp;
     private final int restarts;
     private final int kills;
-    private final boolean isCold;
+    private final boolean emptiesCache;
+
+    /** Whether calls to the server with many keys use only as many of them as {@link #few} has. */
     private final boolean isHot;
+
     private final List<Case> cases;
     private final int rate;
     private final Duration interval;
@@ -100,13 +113,13 @@ final class ScaleCommand extends PeerMeasurement {
 
     private ScaleCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
-        int valueSize = flags.count("val-size", 0);
-        few = Workload.Requests.of(flags.count("few-keys", 1), valueSize);
-        many = Workload.Requests.of(flags.count("keys", 1), valueSize);
+        int valueSize = flags.count("val-size", /* min= */ 0);
+        few = Workload.Requests.of(flags.count("few-keys", /* min= */ 1), valueSize);
+        many = Workload.Requests.of(flags.count("keys", /* min= */ 1), valueSize);
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
-        rate = flags.count("rate", 1);
+        rate = flags.count("rate", /* min= */ 1);
         interval = Duration.ofNanos(flags.nanos("interval"));
-        intervals = flags.count("intervals", 1);
+        intervals = flags.count("intervals", /* min= */ 1);
         otherDisk = flags.path("new-member-dir");
         long quota = many.keySpace() * (BYTES_PER_KEY + 2L * valueSize) + SPARE_BYTES;
         peerFlags = new PeerFlags(flags);
@@ -114,17 +127,18 @@ final class ScaleCommand extends PeerMeasurement {
                 "--quota-backend-bytes",
                 quota + (cases.contains(Case.CHURN) ? 2 * churnBytes() : 0));
         if (cases.contains(Case.NEW_MEMBER)) {
-            // That check refuses changes of a cluster whose members have only just connected.
+            // Turn the check off: it refuses changes of a cluster whose members have only just
+            // connected.
             peerFlags.addUnlessGiven("--strict-reconfig-check", 0);
         }
         isScattered = flags.isOn("scattered");
-        clients = flags.count("clients", 1);
-        rounds = flags.count("rounds", 1);
-        round = Duration.ofNanos(flags.nanos("round"));
+        clients = flags.count("clients", /* min= */ 1);
+        rounds = flags.count("rounds", /* min= */ 1);
+        roundLength = Duration.ofNanos(flags.nanos("round"));
         warmUp = Duration.ofNanos(flags.nanos("warm-up-time"));
-        restarts = flags.count("restarts", 0);
-        kills = flags.count("kills", 0);
-        isCold = flags.isOn("empty-cache");
+        restarts = flags.count("restarts", /* min= */ 0);
+        kills = flags.count("kills", /* min= */ 0);
+        emptiesCache = flags.isOn("empty-cache");
         isHot = flags.isOn("hot");
     }
 
@@ -194,7 +208,7 @@ final class ScaleCommand extends PeerMeasurement {
     }
 
     private void measureOneMember() throws IOException, InterruptedException {
-        try (PeerFlags.Running large = peerFlags.startAll(1)) {
+        try (PeerFlags.Running large = peerFlags.startAll(/* members= */ 1)) {
             requireSpace(large, bytesOf(many) + bytesOf(few));
             for (PeerCluster peer : large.peers()) {
                 load(peer.name(), peer.leader(), many);
@@ -209,14 +223,14 @@ final class ScaleCommand extends PeerMeasurement {
                         inRounds("compaction", rounds, large.peers(), this::compact));
             }
             if (cases.contains(Case.RESTARTS)) {
-                timeStarts("restart", restarts, false, large);
-                timeStarts("restart after kill -9", kills, true, large);
+                timeStarts("restart", restarts, /* isKilled= */ false, large);
+                timeStarts("restart after kill -9", kills, /* isKilled= */ true, large);
             }
         }
     }
 
     private void compareSizes(PeerFlags.Running large) throws IOException, InterruptedException {
-        try (PeerFlags.Running small = peerFlags.startAll(1)) {
+        try (PeerFlags.Running small = peerFlags.startAll(/* members= */ 1)) {
             for (PeerCluster peer : small.peers()) {
                 load(peer.name(), peer.leader(), few);
             }
@@ -271,7 +285,7 @@ final class ScaleCommand extends PeerMeasurement {
 
     private void measureChurn() throws IOException, InterruptedException {
         for (String name : peerFlags.names()) {
-            try (PeerFlags.Running alone = peerFlags.startAlone(name, 1)) {
+            try (PeerFlags.Running alone = peerFlags.startAlone(name, /* members= */ 1)) {
                 requireSpace(alone, churnBytes());
                 print(
                         String.format(
@@ -286,7 +300,9 @@ final class ScaleCommand extends PeerMeasurement {
         }
     }
 
-    /** The objects, and the history of two intervals. */
+    /**
+     * The bytes that the case {@code churn} stores: its objects, and the history of two intervals.
+     */
     private long churnBytes() {
         return (few.keySpace() + 2 * interval.toSeconds() * rate) * Churn.MEAN_BYTES;
     }
@@ -363,13 +379,14 @@ final class ScaleCommand extends PeerMeasurement {
                         workload.name(),
                         rounds,
                         large.peers(),
-                        peer -> rates(workload, small.peer(peer.name()), peer, round)));
+                        peer -> rates(workload, small.peer(peer.name()), peer, roundLength)));
     }
 
-    private Rates rates(Workload workload, PeerCluster small, PeerCluster large, Duration each)
+    private Rates rates(Workload workload, PeerCluster small, PeerCluster large, Duration time)
             throws IOException, InterruptedException {
         return new Rates(
-                rate(workload, small, few, each), rate(workload, large, isHot ? few : many, each));
+                measureRate(workload, small, few, time),
+                measureRate(workload, large, isHot ? few : many, time));
     }
 
     /**
@@ -381,12 +398,16 @@ final class ScaleCommand extends PeerMeasurement {
         return _ -> workload.request(keys, random.nextInt(keys.keySpace()));
     }
 
-    private LoadResult rate(
+    private LoadResult measureRate(
             Workload workload, PeerCluster peer, Workload.Requests keys, Duration time)
             throws IOException, InterruptedException {
         LongFunction<MessageLite> requests = scattered(workload, keys);
         try (ClosedLoop loop = new ClosedLoop(peer.leader(), Math.min(clients, CONNECTIONS))) {
-            loop.run(workload.method(), requests, clients, clients); // opens the connections
+            loop.run(
+                    workload.method(),
+                    requests,
+                    clients,
+                    /* total= */ clients); // opens the connections
             return loop.runFor(workload.method(), requests, clients, time).requireNoFailure();
         }
     }
@@ -395,17 +416,18 @@ final class ScaleCommand extends PeerMeasurement {
             throws IOException, InterruptedException {
         PeerProcess member = peer.members().getFirst();
         if (isKilled) {
-            var _ = rate(Workload.PUT, peer, isHot ? few : many, warmUp);
+            var _ = measureRate(Workload.PUT, peer, isHot ? few : many, warmUp);
             member.kill();
         } else {
             member.stop();
         }
-        if (isCold) {
+        if (emptiesCache) {
             member.dropCache();
         }
         long ready = member.timedStart();
-        try (ClosedLoop loop = new ClosedLoop(member.endpoint(), 1)) {
-            long read = loop.run(Workload.GET, many, 1, 1).elapsedNanos();
+        try (ClosedLoop loop = new ClosedLoop(member.endpoint(), /* connections= */ 1)) {
+            long read =
+                    loop.run(Workload.GET, many, /* clients= */ 1, /* total= */ 1).elapsedNanos();
             return new Restart(ready / 1e9, (ready + read) / 1e9, Resident.of(member));
         }
     }

@@ -31,13 +31,13 @@ final class StarvationCommand extends PeerMeasurement {
     private StarvationCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
         peerFlags = new PeerFlags(flags);
-        keys = flags.count("keys", 1);
-        valueSize = flags.count("val-size", 0);
-        lists = flags.count("lists", 0);
-        httpLists = flags.count("http-lists", 0);
-        rate = flags.count("rate", 1);
-        rounds = flags.count("rounds", 1);
-        seconds = flags.count("seconds", 1);
+        keys = flags.count("keys", /* min= */ 1);
+        valueSize = flags.count("val-size", /* min= */ 0);
+        lists = flags.count("lists", /* min= */ 0);
+        httpLists = flags.count("http-lists", /* min= */ 0);
+        rate = flags.count("rate", /* min= */ 1);
+        rounds = flags.count("rounds", /* min= */ 1);
+        seconds = flags.count("seconds", /* min= */ 1);
     }
 
     static Command command(Console console) {
@@ -65,10 +65,15 @@ final class StarvationCommand extends PeerMeasurement {
     @Override
     protected void run() throws IOException, InterruptedException {
         Map<String, List<Starvation>> results;
-        try (PeerFlags.Running running = peerFlags.startAll(1)) {
+        try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
             // Store the keys that the lists will return.
             for (PeerCluster peer : running.peers()) {
-                ClosedLoop.put(peer.leader(), 16, Workload.Requests.of(keys, valueSize), 64, keys);
+                ClosedLoop.put(
+                        peer.leader(),
+                        /* connections= */ 16,
+                        Workload.Requests.of(keys, valueSize),
+                        /* clients= */ 64,
+                        keys);
             }
             results =
                     Rounds.measureAfterWarmUp(

@@ -3,7 +3,12 @@ package dev.plinth.lab.compare;
 import dev.plinth.lab.tables.ComparisonTable.Figure;
 import java.util.List;
 
-/** The results of one server in one round of {@code bench compare}. */
+/**
+ * The results of one server in one round of {@code bench compare}.
+ *
+ * @param cpuSecondsPer100k the CPU time of all members for 100,000 calls
+ * @param anonymousMegabytes resident memory without mapped files
+ */
 record ThroughputRound(
         double perSecond,
         double p50Millis,
@@ -17,7 +22,8 @@ record ThroughputRound(
 
     static final List<Figure<ThroughputRound>> FIGURES =
             List.of(
-                    new Figure<>("calls per second", ThroughputRound::perSecond, true),
+                    new Figure<>(
+                            "calls per second", ThroughputRound::perSecond, /* isRate= */ true),
                     new Figure<>("latency p50, ms", ThroughputRound::p50Millis),
                     new Figure<>("latency p99, ms", ThroughputRound::p99Millis),
                     new Figure<>("latency p99.9, ms", ThroughputRound::p999Millis),

@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  * @param requests supplies keys and values
  * @param connections maximum number of connections, which the clients share
  * @param seconds approximate length of a round
- * @param warmUp calls before the first round
+ * @param warmUpCalls calls before the first round
  */
 record ThroughputRunner(
         Workload workload,
@@ -21,7 +21,7 @@ record ThroughputRunner(
         int clients,
         int connections,
         int seconds,
-        int warmUp) {
+        int warmUpCalls) {
     private static final double MEGA = 1e6;
     private static final int CALLS_OF_CPU_FIGURE = 100_000;
     private static final int WARM_UP_CLIENTS = 64;
@@ -45,17 +45,18 @@ record ThroughputRunner(
 
     /**
      * Fills the key space if the workload reads, warms the server up, and returns the number of
-     * calls per round. The warm-up uses many clients because they need less time than one, and the
-     * comparison is about servers that have run for a while.
+     * calls per round. The warm-up uses many clients because they finish its calls sooner than one
+     * client would, and the comparison is about servers that have run for a while.
      */
     long warmUp(PeerCluster peer) throws IOException, InterruptedException {
         fill(peer);
         try (ClosedLoop loop = loop(peer)) {
-            long calls = Math.max(1, warmUp);
+            long calls = Math.max(1, warmUpCalls);
             if (clients < WARM_UP_CLIENTS) {
                 loop.run(workload, requests, WARM_UP_CLIENTS, calls);
                 calls = Math.max(1, calls / 10); // few clients need longer for each
             }
+            // The rate of this run says how many calls fill a round.
             LoadResult outcome = loop.run(workload, requests, clients, calls);
             return Math.max(clients, (long) (outcome.perSecond() * seconds));
         }
@@ -65,7 +66,7 @@ record ThroughputRunner(
     ThroughputRound round(PeerCluster peer, long calls, Consumer<String> warnings)
             throws IOException, InterruptedException {
         try (ClosedLoop loop = loop(peer)) {
-            loop.run(workload, requests, clients, clients); // opens the connections
+            loop.run(workload, requests, clients, /* total= */ clients); // opens the connections
             double cpuBefore = peer.cpuSeconds();
             long writtenBefore = peer.deviceBytesWritten();
             LoadResult outcome = loop.run(workload, requests, clients, calls);

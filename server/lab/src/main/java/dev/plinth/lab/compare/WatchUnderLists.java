@@ -66,7 +66,7 @@ final class WatchUnderLists implements AutoCloseable {
     private final AtomicLong httpLists = new AtomicLong();
     private final CompletableFuture<Void> created = new CompletableFuture<>();
 
-    /** Complete with the first list of each kind. */
+    /** These two complete when the first list has arrived through gRPC and through HTTP. */
     private final CompletableFuture<Void> listed = new CompletableFuture<>();
 
     private final CompletableFuture<Void> listedByHttp = new CompletableFuture<>();
@@ -79,15 +79,17 @@ final class WatchUnderLists implements AutoCloseable {
 
     private volatile boolean isListing = true;
 
+    /** How many puts the round makes. */
     private volatile long puts;
 
+    /** How many of the puts the watcher has seen. */
     private volatile long seen;
 
     /**
      * Creates the clients.
      *
      * @param endpoint for gRPC
-     * @param httpEndpoint for JSON; the same if they share a port
+     * @param httpEndpoint for JSON; equal to {@code endpoint} if both use the same port
      */
     WatchUnderLists(String endpoint, String httpEndpoint) {
         watching = channel(endpoint);
@@ -95,7 +97,7 @@ final class WatchUnderLists implements AutoCloseable {
         this.httpEndpoint = httpEndpoint;
     }
 
-    /** A connection that accepts responses of any size. */
+    /** Creates a connection that accepts responses of any size. */
     static ManagedChannel channel(String endpoint) {
         return NettyChannelBuilder.forTarget(endpoint)
                 .usePlaintext()
@@ -132,7 +134,7 @@ final class WatchUnderLists implements AutoCloseable {
                     String.format(Locale.ROOT, "the watcher saw %d of %d", seen, puts));
         }
         if (failure.isDone()) {
-            await(failure);
+            await(failure); // Throws it.
         }
         // On a slow machine, a single list may take longer than the round.
         if (grpcLoops > 0) {
@@ -210,6 +212,7 @@ final class WatchUnderLists implements AutoCloseable {
                         new Responses<>());
     }
 
+    /** Starts a list through gRPC. Each list starts the next one, until the round is over. */
     private void list() {
         RangeRequest all =
                 RangeRequest.newBuilder()

@@ -36,7 +36,8 @@ final class WatchesCommand extends PeerMeasurement {
     private record Delivery(double eventsPerSecond, double cpuPerMillion) {
         static final List<Figure<Delivery>> FIGURES =
                 List.of(
-                        new Figure<>("events per second", Delivery::eventsPerSecond, true),
+                        new Figure<>(
+                                "events per second", Delivery::eventsPerSecond, /* isRate= */ true),
                         new Figure<>("CPU s per million events", Delivery::cpuPerMillion));
     }
 
@@ -46,7 +47,9 @@ final class WatchesCommand extends PeerMeasurement {
         long deliver(PeerCluster peer) throws IOException, InterruptedException;
     }
 
-    /** Like a {@link Burst}, for watchers that stay open. */
+    /**
+     * Causes events for watchers that stay open, and returns their number when all have arrived.
+     */
     @FunctionalInterface
     private interface Puts {
         long deliver(WatchFanOut watchers) throws IOException, InterruptedException;
@@ -68,15 +71,15 @@ final class WatchesCommand extends PeerMeasurement {
         super(console);
         peerFlags = new PeerFlags(flags);
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
-        watchers = flags.count("watchers", 1);
-        puts = flags.count("puts", 1);
-        clients = flags.count("clients", 1);
-        lateWatchers = flags.count("late-watchers", 1);
-        history = flags.count("history", 1);
-        valueSize = flags.count("val-size", 0);
-        rounds = flags.count("rounds", 1);
-        seconds = flags.count("seconds", 0);
-        warmUpSeconds = flags.count("warm-up-seconds", 0);
+        watchers = flags.count("watchers", /* min= */ 1);
+        puts = flags.count("puts", /* min= */ 1);
+        clients = flags.count("clients", /* min= */ 1);
+        lateWatchers = flags.count("late-watchers", /* min= */ 1);
+        history = flags.count("history", /* min= */ 1);
+        valueSize = flags.count("val-size", /* min= */ 0);
+        rounds = flags.count("rounds", /* min= */ 1);
+        seconds = flags.count("seconds", /* min= */ 0);
+        warmUpSeconds = flags.count("warm-up-seconds", /* min= */ 0);
     }
 
     static Command command(Console console) {
@@ -109,7 +112,7 @@ final class WatchesCommand extends PeerMeasurement {
 
     @Override
     protected void run() throws IOException, InterruptedException {
-        try (PeerFlags.Running running = peerFlags.startAll(1)) {
+        try (PeerFlags.Running running = peerFlags.startAll(/* members= */ 1)) {
             for (Case each : cases) {
                 switch (each) {
                     case ONE_KEY -> oneKey(running.peers());
@@ -121,7 +124,7 @@ final class WatchesCommand extends PeerMeasurement {
     }
 
     private void oneKey(List<PeerCluster> peers) throws IOException, InterruptedException {
-        Workload.Requests requests = Workload.Requests.of(1, valueSize);
+        Workload.Requests requests = Workload.Requests.of(/* keySpace= */ 1, valueSize);
         measureOpenWatchers(
                 String.format(
                         Locale.ROOT, "%,d watchers of one key, bursts of %,d puts", watchers, puts),
@@ -149,7 +152,10 @@ final class WatchesCommand extends PeerMeasurement {
                 });
     }
 
-    /** The watchers stay open for all rounds, so that opening and closing them is not measured. */
+    /**
+     * Measures watchers that stay open for all rounds, so that opening and closing them is not
+     * measured.
+     */
     private void measureOpenWatchers(
             String title, List<PeerCluster> peers, Workload.Requests keys, Puts burst)
             throws IOException, InterruptedException {

@@ -10,8 +10,8 @@
  *
  * <ul>
  *   <li><b>Starting servers:</b> {@code PeerFlags.startAll} starts a {@code PeerCluster} of each
- *       peer, and {@code startAlone} that of one peer. Closing the result stops the members and
- *       deletes their data.
+ *       peer, and {@code startAlone} starts one for a single peer. Closing the result stops the
+ *       members and deletes their data.
  *   <li><b>Applying load:</b> {@code ClosedLoop} makes calls as fast as the server responds, {@code
  *       PacedPuts} makes puts at a steady rate, and {@code WatchFanOut} opens many watchers. Each
  *       uses one thread, so that it costs every server the same CPU time. {@code GoLoad} runs
@@ -19,9 +19,9 @@
  *   <li><b>Repeating:</b> {@code PeerMeasurement.inRounds} measures running clusters in turn. It is
  *       based on {@code Rounds}, which also serves for a warm-up round, for a new cluster in each
  *       round, and for columns that are not servers.
- *   <li><b>Printing:</b> a record has the results of one round, and a list of {@code Figure}s with
- *       the lines of the table. {@code PeerMeasurement.print} prints their medians, ranges and
- *       ratios, and {@code RunsTable} sums up several such tables.
+ *   <li><b>Printing:</b> a record holds the results of one round, and a list of {@code Figure}s
+ *       defines the lines of the table. {@code PeerMeasurement.print} prints their medians, ranges
+ *       and ratios, and {@code RunsTable} sums up several such tables.
  * </ul>
  */
 @NullMarked

@@ -19,11 +19,14 @@ import java.util.regex.Pattern;
  */
 public record Conditions(boolean isSecure, int milliCores, int diskWrites, Duration roundTrip) {
     /** Plain text, no limits, and no distance. */
-    public static final Conditions IDEAL = new Conditions(false, 0, 0, Duration.ZERO);
+    public static final Conditions IDEAL =
+            new Conditions(
+                    /* isSecure= */ false, /* milliCores= */ 0, /* diskWrites= */ 0, Duration.ZERO);
 
-    /** Linux accepts no quota below a millisecond per period. */
+    /** Linux accepts no quota below 1 ms per period, and the period is 100 ms. */
     private static final int MILLI_CORES_MIN = 10;
 
+    /** Matches cores, as in 0.5 (group 1), or thousandths of a core, as in 500m (group 2). */
     private static final Pattern CORES =
             Pattern.compile("(\\d{1,4}(?:\\.\\d{1,3})?|\\.\\d{1,3})|(\\d{1,7})m");
 
@@ -55,7 +58,7 @@ public record Conditions(boolean isSecure, int milliCores, int diskWrites, Durat
         return new Conditions(
                 flags.isOn("tls"),
                 milliCores(flags.text("cpu-limit")),
-                flags.count("disk-writes", 0),
+                flags.count("disk-writes", /* min= */ 0),
                 roundTrip);
     }
 
@@ -80,15 +83,21 @@ public record Conditions(boolean isSecure, int milliCores, int diskWrites, Durat
     }
 
     /**
-     * What differs from {@link #IDEAL}, for the title of a table. Each part starts with a comma.
+     * Describes what differs from {@link #IDEAL}, for the title of a table. Each part starts with a
+     * comma.
      */
     public String title() {
         return (isSecure ? ", TLS" : "")
-                + (milliCores == 0 ? "" : ", " + decimal(milliCores, 3) + " cores each")
+                + (milliCores == 0
+                        ? ""
+                        : ", " + decimal(milliCores, /* places= */ 3) + " cores each")
                 + (diskWrites == 0 ? "" : ", " + diskWrites + " disk writes/s each")
-                + (roundTrip.isZero() ? "" : ", " + decimal(roundTrip.toNanos(), 6) + " ms apart");
+                + (roundTrip.isZero()
+                        ? ""
+                        : ", " + decimal(roundTrip.toNanos(), /* places= */ 6) + " ms apart");
     }
 
+    /** Formats {@code units} with the decimal point moved to the left by {@code places} digits. */
     private static String decimal(long units, int places) {
         return BigDecimal.valueOf(units, places).stripTrailingZeros().toPlainString();
     }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * Runs a command line client that takes etcdctl's flags, such as {@code plinth ctl}, against a
  * cluster that a benchmark has started.
  *
- * @param command starts it; its words are separated by spaces
+ * @param command starts the client; its words are separated by spaces
  */
 public record CtlProgram(String command) {
     /**

@@ -32,7 +32,7 @@ public final class DelayedLinks implements AutoCloseable {
             new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
     private final long delayNanos;
 
-    /** Creates no links yet. */
+    /** Sets the delay. {@link #forward} creates the links. */
     public DelayedLinks(Duration roundTrip) {
         delayNanos = roundTrip.toNanos() / 2;
     }
@@ -46,6 +46,7 @@ public final class DelayedLinks implements AutoCloseable {
                 new ServerBootstrap()
                         .group(thread)
                         .channel(EpollServerSocketChannel.class)
+                        // Reading begins once the connection to the target is open.
                         .childOption(ChannelOption.AUTO_READ, false)
                         .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WINDOW)
                         .childHandler(
@@ -82,7 +83,10 @@ public final class DelayedLinks implements AutoCloseable {
                 });
     }
 
-    /** Passes on what one side of a connection receives. Tasks with one delay run in order. */
+    /**
+     * Passes on what one side of a connection receives. The bytes keep their order, because tasks
+     * with the same delay run in order.
+     */
     private final class Forwarder extends ChannelInboundHandlerAdapter {
         private final Channel other;
 

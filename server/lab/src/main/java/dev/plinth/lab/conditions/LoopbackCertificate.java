@@ -16,7 +16,7 @@ import java.util.List;
 
 /**
  * A self-signed certificate for 127.0.0.1. All members and clients of a local cluster show it, and
- * it is their only authority.
+ * it is the only certificate authority that they trust.
  */
 public record LoopbackCertificate(Path certificate, Path key) {
     public static LoopbackCertificate make(Path folder) throws IOException {
@@ -61,7 +61,13 @@ public record LoopbackCertificate(Path certificate, Path key) {
     /** A context for gRPC connections that are made without the Java client. */
     public SslContext clientContext() throws IOException {
         try {
-            return new TlsFiles(certificate, certificate, key, null, false).context();
+            return new TlsFiles(
+                            certificate,
+                            certificate,
+                            key,
+                            /* serverName= */ null,
+                            /* skipsVerification= */ false)
+                    .context();
         } catch (GeneralSecurityException e) {
             throw new IOException("cannot use " + certificate + ": " + e, e);
         }

@@ -19,16 +19,17 @@ public final class ResourceLimits implements AutoCloseable {
     /** Where Linux mounts the control groups. */
     public static final Path MOUNT = Path.of("/sys/fs/cgroup");
 
-    /** The period that Kubernetes uses. */
+    /** The period of the CPU quota, as Kubernetes sets it. */
     private static final long PERIOD_MICROS = 100_000;
 
     private final Path mount;
     private final boolean isVersion2;
     private final List<Path> groups = new ArrayList<>();
 
-    /** Null if writes have no limit. */
+    /** The control file with the limit of disk writes; null if writes have no limit. */
     private @Nullable Path writeLimit;
 
+    /** The limited disk, as MAJOR:MINOR. */
     private String disk = "";
 
     private ResourceLimits(Path mount) {
@@ -127,13 +128,15 @@ public final class ResourceLimits implements AutoCloseable {
     }
 
     /**
-     * Wraps a command so that it runs under the limits from its first instruction. Both Go and Java
-     * size their threads at the start. The process keeps its id.
+     * Wraps a command so that it runs under the limits from its first instruction, because both Go
+     * and Java choose the number of their threads at the start. The process keeps its id.
      */
     public List<String> apply(List<String> command) {
         List<String> words = new ArrayList<>();
         for (Path group : groups) {
             String processes = group.resolve("cgroup.procs").toString();
+            // The shell moves itself into the group, and then replaces itself by the remaining
+            // words.
             words.addAll(List.of("sh", "-c", "echo $$ >\"$0\" && exec \"$@\"", processes));
         }
         words.addAll(command);

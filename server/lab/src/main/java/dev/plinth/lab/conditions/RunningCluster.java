@@ -47,7 +47,13 @@ public final class RunningCluster {
     public PlinthClient connect() {
         PlinthClient.Builder builder = PlinthClient.builder(endpoints.toArray(String[]::new));
         if (authorities != null || certificate != null || key != null) {
-            builder.tls(new TlsConfig(authorities, certificate, key, null, false));
+            builder.tls(
+                    new TlsConfig(
+                            authorities,
+                            certificate,
+                            key,
+                            /* serverName= */ null,
+                            /* skipsVerification= */ false));
         }
         return builder.build();
     }

@@ -12,7 +12,9 @@ final class CallSites {
     private CallSites() {}
 
     /**
-     * Returns the innermost method of Plinth, and the library's method that did the work for it.
+     * Returns the name of the innermost method of Plinth, followed by that of the library's method
+     * that did the work for it, if any. For a stack without Plinth's code, it names the library's
+     * method, or else the innermost frame.
      *
      * @param frames a stack as "package.Class.method", from the innermost frame outwards
      */
@@ -23,7 +25,7 @@ final class CallSites {
                 continue;
             }
             if (frame.startsWith(EVENT_LOOP)) {
-                break; // Plinth's frames beyond it have only started the thread.
+                break; // Plinth's frames further out have only started the thread.
             }
             // The classes of the API are protobuf's generated code.
             if (frame.startsWith("dev.plinth.") && !frame.startsWith("dev.plinth.api.")) {

@@ -15,21 +15,24 @@ import java.util.function.ToLongFunction;
 /**
  * Counts the context switches of processes, from its creation until it is closed.
  *
- * <p>Linux shows them only per thread, and only while the thread lives. So a thread of this class
- * also reads them in between, and a thread that ends keeps its last reading. Thread-safe.
+ * <p>Linux shows them only per thread, and only while the thread lives. So this class also reads
+ * them periodically, and keeps the last reading of a thread that has ended. Thread-safe.
  */
 public final class ContextSwitches implements AutoCloseable {
     /**
      * The time between two readings. Thread pools keep idle threads for longer than this, so few
-     * switches are missed. More frequent readings would show in latencies.
+     * switches are missed. More frequent readings would raise the measured latencies.
      */
     private static final Duration PERIOD = Duration.ofSeconds(5);
 
     private record Reading(String thread, long voluntary, long forced) {}
 
     private final List<Long> pids;
+
+    // The readings at the start and the latest ones, by each thread's folder in /proc.
     private final Map<Path, Reading> first;
     private final Map<Path, Reading> last = new HashMap<>();
+
     private final Thread reader;
 
     /** Starts to count. */

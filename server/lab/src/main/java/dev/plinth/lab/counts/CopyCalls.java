@@ -31,12 +31,18 @@ final class CopyCalls implements ClassFileTransformer {
     private static final String COUNTER_NAME = CopyCounter.class.getName().replace('.', '/');
     private static final String UNSAFE = "jdk/internal/misc/Unsafe";
 
-    /** New stack maps would load classes. The old ones stay right, because no branch is added. */
+    /**
+     * Generates no stack maps, because that would load classes. {@link #rewriteMethod} keeps the
+     * old ones, which stay right because no branch is added.
+     */
     private final ClassFile files = ClassFile.of(ClassFile.StackMapsOption.DROP_STACK_MAPS);
 
     private volatile @Nullable String failure;
 
-    /** Why a class could not be rewritten, which the JVM ignores; null if all could. */
+    /**
+     * Returns why a class could not be rewritten; null if all could. The JVM itself ignores the
+     * exceptions of a transformer.
+     */
     @Nullable String failure() {
         return failure;
     }
@@ -57,14 +63,15 @@ final class CopyCalls implements ClassFileTransformer {
     }
 
     /**
-     * Searches a class's bytes for the names of those methods. That is much cheaper than parsing,
-     * and rules out most classes.
+     * Searches a class's bytes for the names of the three copying methods. That is much cheaper
+     * than parsing, and rules out most classes.
      */
     private static boolean mayCopy(byte[] bytes) {
         String text = new String(bytes, StandardCharsets.ISO_8859_1);
         return text.contains("arraycopy")
                 || text.contains("copyMemory0")
-                || (text.contains("clone") && text.contains("[B"));
+                || (text.contains("clone")
+                        && text.contains("[B")); // [B is the JVM's name for byte[].
     }
 
     byte[] rewrite(byte[] bytes) {
@@ -100,7 +107,8 @@ final class CopyCalls implements ClassFileTransformer {
                     .dup()
                     .invokestatic(COUNTER, "cloned", MethodTypeDesc.of(CD_void, CD_Object));
         } else if (isCopyMemory(element)) {
-            // Its only caller is copyMemory(srcBase, srcOffset, destBase, destOffset, bytes).
+            // The only caller of copyMemory0 is copyMemory(srcBase, srcOffset, destBase,
+            // destOffset, bytes). Pass its srcBase, srcOffset and bytes to the counter.
             code.aload(code.parameterSlot(0))
                     .lload(code.parameterSlot(1))
                     .lload(code.parameterSlot(4))

@@ -12,14 +12,14 @@ import org.jspecify.annotations.Nullable;
  * Counts how often a member copies the values of puts, for {@code bench counts}. {@link CopyCalls}
  * makes every bulk copy in the JVM call this class. It counts only the bytes of marked values,
  * which the benchmark has filled with {@link #MARK}. Keys, headers and index nodes therefore do not
- * count, and a value that is copied in pieces counts once. Other copies allocate nothing here.
- * Thread-safe.
+ * count, and a value that is copied in pieces counts once. For other copies, this class allocates
+ * nothing. Thread-safe.
  */
 public final class CopyCounter {
     /** A marked value consists of this byte. */
     public static final byte MARK = (byte) 0xA7;
 
-    /** Shorter runs of the mark may be chance. */
+    /** Shorter runs of the mark do not count, because they may occur by chance. */
     private static final int RUN_BYTES_MIN = 32;
 
     private static final Map<String, Long> BYTES_BY_SITE = new ConcurrentHashMap<>();
@@ -51,12 +51,17 @@ public final class CopyCounter {
         }
     }
 
-    /** Gets the result of {@code byte[].clone()}. */
+    /** Counts a copy by {@code byte[].clone()}. The rewritten code calls this with the result. */
     public static void cloned(Object copy) {
         copies(copy, ARRAY_OFFSET, ((byte[]) copy).length);
     }
 
-    /** Gets the source of {@code Unsafe.copyMemory}, which buffers and memory segments use. */
+    /**
+     * Counts the marked bytes in a copied range. The rewritten code calls this with the source of
+     * each {@code Unsafe.copyMemory}, which buffers and memory segments use.
+     *
+     * @param base the array with the bytes; null if {@code offset} is an address in native memory
+     */
     public static void copies(@Nullable Object base, long offset, long length) {
         long marked = markedBytes(base, offset, offset + length);
         if (marked > 0) {

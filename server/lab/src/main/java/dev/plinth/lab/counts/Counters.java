@@ -36,6 +36,7 @@ public final class Counters implements AutoCloseable {
     private static final List<Class<?>> AGENT =
             List.of(CountingAgent.class, CopyCalls.class, CopyCounter.class, CallSites.class);
 
+    /** The site of the objects that are left out. */
     private static final String NOT_COUNTED = "not counted";
 
     private final Path folder;
@@ -43,14 +44,15 @@ public final class Counters implements AutoCloseable {
     /**
      * Writes the agent and its options to a temporary folder.
      *
-     * @param moreOptions for the counted JVMs
+     * @param moreOptions further options for the counted JVMs
      */
     public Counters(String moreOptions) throws IOException {
         folder = Files.createTempDirectory("plinth-counts-");
         Path jar = folder.resolve("agent.jar");
         writeAgent(jar);
-        // The quick compiler neither removes objects nor hides copies, so the counts do not depend
-        // on what has been compiled so far.
+        // Use only the quick compiler (C1). It neither removes objects nor hides copies, so the
+        // counts do not depend on what has been compiled so far. Without TLABs, the flight recorder
+        // sees every object.
         Files.writeString(
                 folder.resolve("options"),
                 """
@@ -87,7 +89,10 @@ public final class Counters implements AutoCloseable {
         return "@" + folder.resolve("options");
     }
 
-    /** The bytes of marked values that a process has copied since its start. */
+    /**
+     * The bytes that a process has copied since its start, of values that are filled with {@link
+     * CopyCounter#MARK}.
+     */
     public Tally copiedBytes(long pid) throws IOException {
         Map<String, Double> bytes = new HashMap<>();
         for (String line : request(pid, CountingAgent.COPIES).lines().toList()) {
@@ -108,8 +113,9 @@ public final class Counters implements AutoCloseable {
     }
 
     /**
-     * The recorded objects of each time span, except for those of counting, of class loading and of
-     * the examination of slow calls.
+     * Returns the objects that a process has allocated in each time span of its recording. It
+     * leaves out the objects of the counting itself, of class loading and of the diagnosis of slow
+     * calls.
      */
     public Map<Span, Tally> objects(long pid, Span... spans) throws IOException {
         Map<Span, Tally> objects = new HashMap<>();
@@ -138,6 +144,7 @@ public final class Counters implements AutoCloseable {
         return objects;
     }
 
+    /** Whether a thread belongs to the agent or to the flight recorder. */
     private static boolean isCounting(@Nullable RecordedThread thread) {
         String name = thread == null ? null : thread.getJavaName();
         return name != null && (name.equals(CountingAgent.THREAD) || name.startsWith("JFR "));

@@ -37,7 +37,7 @@ public final class CountingAgent {
 
     static final int START_RECORDING = 'r';
 
-    /** Writes the objects since the start to {@link #recordingFile}. */
+    /** Asks to end the recording of objects, and to write it to {@link #recordingFile}. */
     static final int END_RECORDING = 'e';
 
     private final CopyCalls copyCalls = new CopyCalls();
@@ -75,9 +75,10 @@ public final class CountingAgent {
         try (InputStream sample = Object.class.getResourceAsStream("/java/util/Arrays.class")) {
             var _ = copyCalls.rewrite(Objects.requireNonNull(sample).readAllBytes());
         }
-        jvm.addTransformer(copyCalls, true);
+        jvm.addTransformer(copyCalls, /* canRetransform= */ true);
         List<Class<?>> loaded = new ArrayList<>();
         for (Class<?> each : jvm.getAllLoadedClasses()) {
+            // Leave out the JDK's class-file API, which the rewriter itself uses.
             if (jvm.isModifiableClass(each) && !each.getName().contains(".classfile.")) {
                 loaded.add(each);
             }

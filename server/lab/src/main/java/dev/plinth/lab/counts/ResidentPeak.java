@@ -17,21 +17,21 @@ public final class ResidentPeak implements AutoCloseable {
 
     private static final long INTERVAL_MILLIS = 10;
 
-    private final Source peer;
+    private final Source source;
     private final ScheduledExecutorService timer =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("resident-peak").factory());
     private volatile long highest;
 
     /** Starts sampling. The process does not have to run yet. */
-    public ResidentPeak(Source peer) {
-        this.peer = peer;
+    public ResidentPeak(Source source) {
+        this.source = source;
         var _ = timer.scheduleAtFixedRate(this::sample, 0, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     private void sample() {
         try {
-            highest = Math.max(highest, peer.anonymousBytes());
+            highest = Math.max(highest, source.anonymousBytes());
         } catch (IOException _) {
             // The process does not run now. Keep the peak.
         }

@@ -13,7 +13,7 @@ public record Tally(Map<String, Double> bySite) {
     /** Nothing counted. */
     public static final Tally NONE = new Tally(Map.of());
 
-    /** A smaller share would be printed as 0.00. */
+    /** The text leaves out smaller counts, which it would print as 0.00. */
     private static final double VISIBLE = 0.005;
 
     public double total() {

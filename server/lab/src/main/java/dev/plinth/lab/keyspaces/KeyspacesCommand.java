@@ -54,17 +54,26 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private final Console console;
     private final PeerFlags peerFlags;
     private final List<Case> cases;
+
+    /** The name of the last peer, which has the keyspaces. */
     private final String server;
+
     private final int keyspaces;
     private final int clusters;
+
+    /** The least number of keyspaces for the cases kill, waiting and restart. */
     private final int many;
+
     private final int kills;
     private final int connections;
     private final SnapshotRates snapshots;
     private final Requests data;
+
+    // The cases idle and load run for the settling time, and are then measured for the window.
     private final Duration settling;
     private final Duration window;
-    private final Duration phase;
+
+    private final Duration neighbourPhase;
 
     private KeyspacesCommand(Console console, ParsedFlags flags) throws CommandFailure {
         super(console);
@@ -77,17 +86,19 @@ public final class KeyspacesCommand extends PeerMeasurement {
         }
         server = peerFlags.names().getLast();
         cases = flags.choices("case", Case.values(), PeerMeasurement::word);
-        // The case neighbour needs one more.
-        keyspaces = flags.count("keyspaces", 1, Catalog.KEYSPACES_MAX - 1);
-        clusters = flags.count("clusters", 1);
-        many = flags.count("many", 1, Catalog.KEYSPACES_MAX);
-        kills = flags.count("kills", 1);
-        connections = flags.count("connections", 1);
-        snapshots = new SnapshotRates(flags.text("ctl"), flags.count("snapshot-mb", 1, 100_000));
-        data = Requests.of(flags.count("keys", 1), VALUE_BYTES);
-        settling = Duration.ofSeconds(flags.count("settle-seconds", 0));
-        window = Duration.ofSeconds(flags.count("seconds", 1));
-        phase = Duration.ofSeconds(flags.count("neighbour-seconds", 1));
+        // Leave room for the additional keyspace of the case neighbour.
+        keyspaces = flags.count("keyspaces", /* min= */ 1, Catalog.KEYSPACES_MAX - 1);
+        clusters = flags.count("clusters", /* min= */ 1);
+        many = flags.count("many", /* min= */ 1, Catalog.KEYSPACES_MAX);
+        kills = flags.count("kills", /* min= */ 1);
+        connections = flags.count("connections", /* min= */ 1);
+        snapshots =
+                new SnapshotRates(
+                        flags.text("ctl"), flags.count("snapshot-mb", /* min= */ 1, 100_000));
+        data = Requests.of(flags.count("keys", /* min= */ 1), VALUE_BYTES);
+        settling = Duration.ofSeconds(flags.count("settle-seconds", /* min= */ 0));
+        window = Duration.ofSeconds(flags.count("seconds", /* min= */ 1));
+        neighbourPhase = Duration.ofSeconds(flags.count("neighbour-seconds", /* min= */ 1));
     }
 
     /** The command. It has none of the flags of the other benchmarks. */
@@ -139,30 +150,30 @@ public final class KeyspacesCommand extends PeerMeasurement {
     }
 
     /** Whether the user has chosen any of these cases. */
-    private boolean has(Case... some) {
+    private boolean hasAny(Case... some) {
         return List.of(some).stream().anyMatch(cases::contains);
     }
 
     @Override
     protected void run() throws IOException, InterruptedException {
         Reference reference =
-                peerFlags.names().size() > 1 && has(Case.IDLE, Case.LOAD)
+                peerFlags.names().size() > 1 && hasAny(Case.IDLE, Case.LOAD)
                         ? measureClusters(peerFlags.names().getFirst())
-                        : new Reference("", UNKNOWN, UNKNOWN);
+                        : new Reference(/* name= */ "", UNKNOWN, UNKNOWN);
         progress("starting " + server);
         try (PeerFlags.Running running = peerFlags.startAlone(server, MEMBERS);
                 SharedCluster cluster = new SharedCluster(running.only())) {
-            if (has(Case.CREATE, Case.IDLE, Case.LOAD, Case.CONNECTIONS, Case.NEIGHBOUR)) {
+            if (hasAny(Case.CREATE, Case.IDLE, Case.LOAD, Case.CONNECTIONS, Case.NEIGHBOUR)) {
                 measureKeyspaces(running.peers(), cluster, reference);
             }
-            if (has(Case.SNAPSHOT)) {
-                var _ = grow(cluster, cluster.size() + 1);
+            if (hasAny(Case.SNAPSHOT)) {
+                var _ = growTo(cluster, cluster.size() + 1);
                 progress("snapshot");
                 print(snapshots.measure(running, cluster).text());
                 cluster.deleteLast();
             }
-            if (has(Case.WAITING, Case.RESTART, Case.KILL)) {
-                var _ = grow(cluster, many);
+            if (hasAny(Case.WAITING, Case.RESTART, Case.KILL)) {
+                var _ = growTo(cluster, many);
                 measureRecovery(cluster);
             }
         }
@@ -185,8 +196,8 @@ public final class KeyspacesCommand extends PeerMeasurement {
             }
             List<String> endpoints =
                     all.stream().map(each -> each.members().getFirst().endpoint()).toList();
-            Usage idle = has(Case.IDLE) ? usage("idle: " + name, all) : UNKNOWN;
-            Usage loaded = has(Case.LOAD) ? underLoad(name, all, endpoints) : UNKNOWN;
+            Usage idle = hasAny(Case.IDLE) ? usage("idle: " + name, all) : UNKNOWN;
+            Usage loaded = hasAny(Case.LOAD) ? underLoad(name, all, endpoints) : UNKNOWN;
             return new Reference(name, idle.times(1.0 / clusters), loaded.times(1.0 / clusters));
         } finally {
             // An orderly stop would take seconds for each cluster.
@@ -197,36 +208,44 @@ public final class KeyspacesCommand extends PeerMeasurement {
         }
     }
 
+    /**
+     * Measures the cases create, idle, load, connections and neighbour.
+     *
+     * @param own the members of {@code cluster}, as a list of one cluster
+     */
     private void measureKeyspaces(List<PeerCluster> own, SharedCluster cluster, Reference reference)
             throws IOException, InterruptedException {
-        Usage empty = has(Case.IDLE) ? Usage.of(own, Duration.ofSeconds(1)) : UNKNOWN;
-        Latencies first = grow(cluster, 1);
-        Latencies others = grow(cluster, keyspaces);
-        if (has(Case.CREATE)) {
+        Usage empty = hasAny(Case.IDLE) ? Usage.of(own, Duration.ofSeconds(1)) : UNKNOWN;
+        Latencies first = growTo(cluster, 1);
+        Latencies others = growTo(cluster, keyspaces);
+        if (hasAny(Case.CREATE)) {
             print(
                     new Report(
                                     "create until the first put, " + keyspaces + " keyspaces",
                                     server,
-                                    "")
-                            .atMost("the cluster's first keyspace, s", seconds(first, 100), 1)
-                            .atMost("the others: median, s", seconds(others, 50), 1)
-                            .atMost("the others: maximum, s", seconds(others, 100), 1)
+                                    /* reference= */ "")
+                            .atMost(
+                                    "the cluster's first keyspace, s",
+                                    seconds(first, 100),
+                                    /* limit= */ 1)
+                            .atMost("the others: median, s", seconds(others, 50), /* limit= */ 1)
+                            .atMost("the others: maximum, s", seconds(others, 100), /* limit= */ 1)
                             .text());
         }
-        if (has(Case.IDLE)) {
+        if (hasAny(Case.IDLE)) {
             Usage all = usage("idle: " + server, own).above(empty);
             printIdle(all.times(1.0 / keyspaces / MEMBERS), reference);
         }
-        if (has(Case.LOAD)) {
+        if (hasAny(Case.LOAD)) {
             printLoad(underLoad(server, own, cluster.endpoints()), reference);
         }
-        if (has(Case.CONNECTIONS)) {
+        if (hasAny(Case.CONNECTIONS)) {
             measureConnections(own, cluster);
         }
-        if (has(Case.NEIGHBOUR)) {
-            var _ = grow(cluster, keyspaces + 1);
+        if (hasAny(Case.NEIGHBOUR)) {
+            var _ = growTo(cluster, keyspaces + 1);
             fill(List.of(cluster.endpoint(keyspaces)));
-            try (Neighbours neighbours = new Neighbours(cluster, phase, this::progress)) {
+            try (Neighbours neighbours = new Neighbours(cluster, neighbourPhase, this::progress)) {
                 print(neighbours.measure().text());
             }
             // The later cases must not depend on how much the floods have written.
@@ -239,19 +258,26 @@ public final class KeyspacesCommand extends PeerMeasurement {
         progress("connections");
         double before = own.getFirst().anonymousBytes();
         try (OpenWatches watches = new OpenWatches()) {
-            int served = watches.servedStores(cluster.endpointsAt(0), connections);
+            int served = watches.servedStores(cluster.endpointsAt(/* member= */ 0), connections);
             double bytes = (own.getFirst().anonymousBytes() - before) / connections / keyspaces;
             String title =
                     "%s keyspaces with %s connections each to one member"
                             .formatted(keyspaces, connections);
             print(
-                    new Report(title, server, "")
-                            .atMost("keyspaces that are not fully served", keyspaces - served, 0)
+                    new Report(title, server, /* reference= */ "")
+                            .atMost(
+                                    "keyspaces that are not fully served",
+                                    keyspaces - served,
+                                    /* limit= */ 0)
                             .figure("memory per connection, KB", bytes / 1000)
                             .text());
         }
     }
 
+    /**
+     * Prints the usage of one idle keyspace on one member, beside that of one member of a separate
+     * cluster.
+     */
     private void printIdle(Usage own, Reference reference) {
         Usage other = reference.idle().times(1.0 / MEMBERS);
         print(
@@ -259,13 +285,17 @@ public final class KeyspacesCommand extends PeerMeasurement {
                                 "one of " + keyspaces + " idle keyspaces, per member",
                                 server,
                                 reference.name())
-                        .atMost("memory, MB", own.memory(), other.memory(), 2)
+                        .atMost("memory, MB", own.memory(), other.memory(), /* limit= */ 2)
                         .figure("  anonymous, MB", own.anonymous(), other.anonymous())
-                        .atMost("disk, MB", own.disk(), other.disk(), 8)
-                        .ratioAtMost("CPU, ms per second", own.cpu(), other.cpu(), 0.1)
+                        .atMost("disk, MB", own.disk(), other.disk(), /* limit= */ 8)
+                        .ratioAtMost("CPU, ms per second", own.cpu(), other.cpu(), /* limit= */ 0.1)
                         .text());
     }
 
+    /**
+     * Prints the usage of the whole shared cluster, beside that of one separate cluster for each
+     * keyspace.
+     */
     private void printLoad(Usage own, Reference reference) {
         Usage other = reference.loaded().times(keyspaces);
         String title =
@@ -282,45 +312,55 @@ public final class KeyspacesCommand extends PeerMeasurement {
                                                 + reference.name());
         print(
                 new Report(title, server, reference.name())
-                        .ratioAtMost("memory, MB", own.memory(), other.memory(), 0.2)
+                        .ratioAtMost("memory, MB", own.memory(), other.memory(), /* limit= */ 0.2)
                         .figure("  anonymous, MB", own.anonymous(), other.anonymous())
                         .figure("disk, MB", own.disk(), other.disk())
-                        .ratioAtMost("CPU, ms per second", own.cpu(), other.cpu(), 0.4)
+                        .ratioAtMost("CPU, ms per second", own.cpu(), other.cpu(), /* limit= */ 0.4)
                         .text());
     }
 
     private void measureRecovery(SharedCluster cluster) throws IOException, InterruptedException {
         String size = cluster.size() + " keyspaces";
-        if (has(Case.KILL)) {
+        if (hasAny(Case.KILL)) {
             try (FirstWrites writes = new FirstWrites()) {
                 print(measureKills(cluster, writes, size).text());
             }
         }
-        if (has(Case.WAITING)) {
+        if (hasAny(Case.WAITING)) {
             progress("waiting");
             double slowest = cluster.restartForFewClients().toNanos() / NANOS_PER_SECOND;
             print(
-                    new Report("restart with " + size + " and few clients", server, "")
-                            .atMost("from their member's readiness to a put, s", slowest, 3)
+                    new Report(
+                                    "restart with " + size + " and few clients",
+                                    server,
+                                    /* reference= */ "")
+                            .atMost(
+                                    "from their member's readiness to a put, s",
+                                    slowest,
+                                    /* limit= */ 3)
                             .text());
         }
-        if (has(Case.RESTART)) {
+        if (hasAny(Case.RESTART)) {
             progress("restart");
             Latencies times = cluster.restart();
             print(
-                    new Report("restart with " + size, server, "")
+                    new Report("restart with " + size, server, /* reference= */ "")
                             .figure(
                                     "until the first accepts writes, s",
                                     times.fastestNanos() / NANOS_PER_SECOND)
                             .figure("until half accept writes, s", seconds(times, 50))
-                            .atMost("until all accept writes, s", seconds(times, 100), 20)
+                            .atMost(
+                                    "until all accept writes, s",
+                                    seconds(times, 100),
+                                    /* limit= */ 20)
                             .text());
         }
     }
 
     private Report measureKills(SharedCluster cluster, FirstWrites writes, String size)
             throws IOException, InterruptedException {
-        Report report = new Report("kill -9 until all accept writes, s", server, "");
+        Report report =
+                new Report("kill -9 until all accept writes, s", server, /* reference= */ "");
         List<Latencies> all = new ArrayList<>();
         while (all.size() < kills) {
             progress("kill " + (all.size() + 1) + " of " + kills);
@@ -335,15 +375,20 @@ public final class KeyspacesCommand extends PeerMeasurement {
                     "a member that leads " + failover.leaderships() + " of " + size,
                     seconds(failover.times(), 100));
         }
-        return report.atMost("median", Spread.of(all, times -> seconds(times, 100)).median(), 2);
+        return report.atMost(
+                "median", Spread.of(all, times -> seconds(times, 100)).median(), /* limit= */ 2);
     }
 
+    /** Returns a percentile of the times in seconds. The percentile 100 is the maximum. */
     private static double seconds(Latencies times, double percent) {
         return times.millisAt(percent) / 1000;
     }
 
-    /** Creates keyspaces one by one until there are so many, and returns how long each took. */
-    private Latencies grow(SharedCluster cluster, int size)
+    /**
+     * Creates keyspaces one by one until the cluster has {@code size} of them, and returns how long
+     * each took.
+     */
+    private Latencies growTo(SharedCluster cluster, int size)
             throws IOException, InterruptedException {
         Latencies times = new Latencies();
         try (FirstWrites writes = new FirstWrites();
@@ -359,7 +404,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
     private void fill(List<String> endpoints) throws IOException, InterruptedException {
         try (WorkProgress count = begin("filling " + endpoints.size() + " of the stores")) {
             for (int i = 0; i < endpoints.size(); i++) {
-                ClosedLoop.fill(endpoints.get(i), 1, data);
+                ClosedLoop.fill(endpoints.get(i), /* connections= */ 1, data);
                 count.update(i + 1L, endpoints.size());
             }
         }
@@ -371,7 +416,7 @@ public final class KeyspacesCommand extends PeerMeasurement {
      */
     private WorkProgress begin(String work) {
         progress(work);
-        return WorkProgress.counting(console, "");
+        return WorkProgress.counting(console, /* title= */ "");
     }
 
     private Usage underLoad(String name, List<PeerCluster> all, List<String> endpoints)

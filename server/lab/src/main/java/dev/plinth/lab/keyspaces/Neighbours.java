@@ -25,7 +25,9 @@ final class Neighbours implements AutoCloseable {
     /** Enough for a p99 within a few seconds. */
     private static final int PUTS_PER_SECOND = 200;
 
+    /** The target: the p99 beside the busy keyspace is at most this many times the p99 alone. */
     private static final double P99_TIMES_MAX = 5;
+
     private static final int CONNECTIONS = 4;
     private static final int SMALL_CLIENTS = 2000;
     private static final int JSON_CLIENTS = 256;
@@ -34,12 +36,18 @@ final class Neighbours implements AutoCloseable {
     private static final int LARGE_BYTES = 400_000;
     private static final int LIST_CLIENTS = 64;
     private static final int LISTED_KEYS = 500;
+
+    /** Each compaction removes about this many old values for each second of a phase. */
     private static final int REVISIONS_PER_SECOND = 20_000;
+
     private static final int COMPACTIONS = 3;
-    private static final Requests SMALL = Requests.of(1000, PacedPuts.VALUE_BYTES);
+    private static final Requests SMALL = Requests.of(/* keySpace= */ 1000, PacedPuts.VALUE_BYTES);
 
     private final SharedCluster cluster;
+
+    /** The number of the keyspace that is restored, compacted and flooded. */
     private final int busy;
+
     private final Duration time;
     private final Consumer<String> progress;
     private final PacedPuts polite;
@@ -47,7 +55,7 @@ final class Neighbours implements AutoCloseable {
     /**
      * Starts the polite client in the first keyspace. The newest keyspace will be the busy one.
      *
-     * @param time of each phase
+     * @param time the length of each phase
      */
     Neighbours(SharedCluster cluster, Duration time, Consumer<String> progress) {
         this.cluster = cluster;
@@ -59,7 +67,7 @@ final class Neighbours implements AutoCloseable {
 
     Report measure() throws IOException, InterruptedException {
         progress.accept("neighbour: alone");
-        // A cold start would make the p99 alone large, and the target easy.
+        // Warm up first. Otherwise the p99 alone would be large, and the target too easy.
         PeerMeasurement.runFor(time);
         var _ = polite.nextPhase();
         polite.startPhase();
@@ -92,7 +100,7 @@ final class Neighbours implements AutoCloseable {
                         what + ": p99, ms", beside.millisAt(99), alone.millisAt(99), P99_TIMES_MAX)
                 .figure("  p50, ms", beside.millisAt(50), alone.millisAt(50))
                 .figure("  puts measured", (double) beside.count())
-                .atMost("  puts that failed", (double) beside.failures(), 0);
+                .atMost("  puts that failed", (double) beside.failures(), /* limit= */ 0);
     }
 
     private Latencies restores() throws IOException, InterruptedException {
@@ -107,7 +115,10 @@ final class Neighbours implements AutoCloseable {
         return polite.nextPhase();
     }
 
-    /** Counts only the puts during the compactions, not those while the history is written. */
+    /**
+     * Writes history and compacts it, several times. Returns the polite client's latencies during
+     * the compactions only.
+     */
     private Latencies compactions(ClosedLoop load) throws IOException, InterruptedException {
         Latencies all = new Latencies();
         try (PlinthClient client = PlinthClient.builder(cluster.endpoint(busy)).build()) {

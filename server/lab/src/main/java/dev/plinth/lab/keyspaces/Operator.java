@@ -31,7 +31,10 @@ import org.jspecify.annotations.Nullable;
  * would take CPU time from the members.
  */
 final class Operator implements AutoCloseable {
-    /** Nothing compacts during a flood, which fills the default quota within seconds. */
+    /**
+     * The quota of each keyspace. A benchmark's flood of puts, during which nothing compacts, would
+     * fill the default quota within seconds.
+     */
     private static final long QUOTA_BYTES = 32L << 30;
 
     private static final long LIMIT_MINUTES = 2;
@@ -50,19 +53,26 @@ final class Operator implements AutoCloseable {
     }
 
     void create(String keyspace, int port) throws IOException {
-        Address address = new Address(port, List.of(), List.of());
+        Address address =
+                new Address(port, /* serverNames= */ List.of(), /* clientNames= */ List.of());
         ChangeRequest.Settings settings =
-                new ChangeRequest.Settings(Address.NONE, address, QUOTA_BYTES);
-        change(ChangeRequest.Action.CREATE, keyspace, settings, null);
+                new ChangeRequest.Settings(/* before= */ Address.NONE, address, QUOTA_BYTES);
+        change(ChangeRequest.Action.CREATE, keyspace, settings, /* content= */ null);
     }
 
     /** Deletes a keyspace with its files. */
     void delete(String keyspace) throws IOException {
-        change(ChangeRequest.Action.DELETE, keyspace, null, null);
+        change(ChangeRequest.Action.DELETE, keyspace, /* settings= */ null, /* content= */ null);
     }
 
     Snapshot save(String keyspace) throws IOException {
-        Transfer.Progress begun = step(Transfer.Action.DOWNLOAD, keyspace, "", 0, ByteString.EMPTY);
+        Transfer.Progress begun =
+                step(
+                        Transfer.Action.DOWNLOAD,
+                        keyspace,
+                        /* id= */ "",
+                        /* bytes= */ 0,
+                        ByteString.EMPTY);
         List<Piece> pieces = new ArrayList<>();
         for (long offset = 0; offset < begun.totalBytes(); ) {
             String data =
@@ -74,21 +84,32 @@ final class Operator implements AutoCloseable {
         return new Snapshot(begun.totalBytes(), pieces);
     }
 
-    /** Restores without a jump of the revision, which only clients with a cache need. */
+    /**
+     * Restores a keyspace from a snapshot. It does not bump the revision, which only clients with a
+     * cache would need.
+     */
     void restore(String keyspace, Snapshot snapshot) throws IOException {
         String id =
-                step(Transfer.Action.UPLOAD, keyspace, "", snapshot.bytes(), ByteString.EMPTY).id();
+                step(
+                                Transfer.Action.UPLOAD,
+                                keyspace,
+                                /* id= */ "",
+                                snapshot.bytes(),
+                                ByteString.EMPTY)
+                        .id();
         for (Piece piece : snapshot.pieces()) {
             var _ = step(Transfer.Action.WRITE_PIECE, keyspace, id, piece.offset(), piece.base64());
         }
+        // A member refuses a restore to a revision that the keyspace has already reached, so name
+        // the largest one.
         ChangeRequest.Content content =
-                new ChangeRequest.Content(id, snapshot.bytes(), Long.MAX_VALUE);
-        change(ChangeRequest.Action.RESTORE, keyspace, null, content);
+                new ChangeRequest.Content(id, snapshot.bytes(), /* revision= */ Long.MAX_VALUE);
+        change(ChangeRequest.Action.RESTORE, keyspace, /* settings= */ null, content);
     }
 
     /** How many keyspaces this member leads. The request wakes no quiescent keyspace. */
     long leaderships() throws IOException {
-        var request = new MemberReport.Request("", MemberReport.Detail.REPLICAS);
+        var request = new MemberReport.Request(/* keyspace= */ "", MemberReport.Detail.REPLICAS);
         return call(KeyspaceCalls.REPORT, request, MemberReport.class).replicas().stream()
                 .filter(replica -> replica.role() == ReplicaReport.Role.LEADER)
                 .count();
@@ -101,14 +122,30 @@ final class Operator implements AutoCloseable {
             ChangeRequest.@Nullable Content content)
             throws IOException {
         ChangeRequest change =
-                new ChangeRequest(action, keyspace, "", settings, 0, content, List.of(""), false);
+                new ChangeRequest(
+                        action,
+                        keyspace,
+                        /* id= */ "",
+                        settings,
+                        /* keepMillis= */ 0,
+                        content,
+                        /* ownServerNames= */ List.of(""),
+                        /* force= */ false);
         var _ = call(KeyspaceCalls.CHANGE, change, Outcome.class);
     }
 
+    /**
+     * Makes one step of the upload or download of a snapshot.
+     *
+     * @param id the ID of the transfer; empty in its first step
+     * @param bytes for {@code UPLOAD}, the size of the file; for a piece, its offset
+     * @param base64 the piece to write; empty in other steps
+     */
     private Transfer.Progress step(
             Transfer.Action action, String keyspace, String id, long bytes, ByteString base64)
             throws IOException {
-        StringValue step = ChunkJson.paste(new Transfer(action, keyspace, id, bytes, ""), base64);
+        StringValue step =
+                ChunkJson.paste(new Transfer(action, keyspace, id, bytes, /* data= */ ""), base64);
         return call(KeyspaceCalls.TRANSFER, step, Transfer.Progress.class);
     }
 

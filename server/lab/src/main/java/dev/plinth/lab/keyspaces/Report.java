@@ -14,6 +14,7 @@ final class Report {
     /**
      * Begins a table with its title and the headings of its columns.
      *
+     * @param measured the heading of the measured figures
      * @param reference the heading of the figures that the measured ones are compared with; empty
      *     for none
      */
@@ -27,10 +28,10 @@ final class Report {
     }
 
     Report figure(String name, double value, double reference) {
-        return row(name, value, reference, "");
+        return row(name, value, reference, /* target= */ "");
     }
 
-    /** A figure that must not exceed a limit. */
+    /** Adds a figure that must not exceed a limit. */
     Report atMost(String name, double value, double reference, double limit) {
         return row(name, value, reference, verdict("at most ", limit, value));
     }
@@ -39,7 +40,7 @@ final class Report {
         return atMost(name, value, Double.NaN, limit);
     }
 
-    /** A figure whose ratio to the reference must not exceed a limit. */
+    /** Adds a figure whose ratio to the reference must not exceed a limit. */
     Report ratioAtMost(String name, double value, double reference, double limit) {
         return row(
                 name, value, reference, verdict("ratio at most ", limit, ratio(value, reference)));

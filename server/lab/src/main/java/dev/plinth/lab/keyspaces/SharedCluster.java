@@ -27,7 +27,10 @@ final class SharedCluster implements AutoCloseable {
     /** Longer than a keyspace needs to store its last put and to become quiescent. */
     private static final Duration QUIESCENCE_TIME = Duration.ofSeconds(6);
 
-    /** A member that has restarted gets its share of the leaders after half a minute. */
+    /**
+     * The longest wait for the leaders to spread. A member that has restarted gets its share of
+     * them after half a minute.
+     */
     private static final Duration SPREADING_LIMIT = Duration.ofSeconds(90);
 
     /**
@@ -48,7 +51,7 @@ final class SharedCluster implements AutoCloseable {
     /**
      * The result of killing a member, with the time until each keyspace has acknowledged a put.
      *
-     * @param leaderships how many keyspaces the member has led
+     * @param leaderships how many keyspaces the member led when it was killed
      */
     record Failover(long leaderships, Latencies times) {}
 
@@ -62,7 +65,7 @@ final class SharedCluster implements AutoCloseable {
         this.members = cluster.members();
         this.operators = members.stream().map(member -> new Operator(member.endpoint())).toList();
         try {
-            // Opens the connections, so that no creation counts that.
+            // Open the connections now, so that the time of a creation does not include that.
             for (Operator operator : operators) {
                 var _ = operator.leaderships();
             }
@@ -87,9 +90,12 @@ final class SharedCluster implements AutoCloseable {
 
     /** The keyspace's port on the member that has created it. */
     String endpoint(int keyspace) {
-        return endpoint(keyspace, keyspace);
+        return endpoint(keyspace, /* member= */ keyspace);
     }
 
+    /**
+     * The keyspace's port on a member. The member's number is taken modulo the number of members.
+     */
     private String endpoint(int keyspace, int member) {
         return members.get(member % members.size()).host() + ":" + ports.get(keyspace).get(0);
     }
@@ -109,7 +115,7 @@ final class SharedCluster implements AutoCloseable {
         ports.add(FreePorts.reserve(1));
         long begin = System.nanoTime();
         operator(keyspace).create(name(keyspace), ports.getLast().get(0));
-        return writes.await(List.of(endpoint(keyspace, keyspace + 1)), begin, LIMIT);
+        return writes.await(List.of(endpoint(keyspace, /* member= */ keyspace + 1)), begin, LIMIT);
     }
 
     /** Deletes the newest keyspace. */
@@ -135,15 +141,16 @@ final class SharedCluster implements AutoCloseable {
 
     /**
      * Restarts all members, with clients for only a few keyspaces, all at one member. Returns the
-     * time from when that member is ready until the last of them has put; zero if they all were
-     * earlier.
+     * time from when that member is ready until each of these keyspaces has acknowledged a put;
+     * zero if all did so before the member was ready.
      */
     Duration restartForFewClients() throws IOException, InterruptedException {
         // The numbers of these keyspaces are far apart, so some of them come late in any order in
         // which the members may start the keyspaces.
         List<String> few =
                 IntStream.rangeClosed(1, WAITING_CLIENTS)
-                        .mapToObj(client -> endpoint(client * (size() - 1) / WAITING_CLIENTS, 0))
+                        .mapToObj(client ->
+                                endpoint(client * (size() - 1) / WAITING_CLIENTS, /* member= */ 0))
                         .distinct()
                         .toList();
         cluster.stop();
@@ -184,7 +191,8 @@ final class SharedCluster implements AutoCloseable {
 
     /**
      * Returns how many keyspaces each member leads, once the leaders have stopped moving. Without
-     * this wait, a kill would meet the transfers to the member that the last kill has restarted.
+     * this wait, a kill would happen while leaderships move to the member that was restarted after
+     * the previous kill.
      */
     private List<Long> settledLeaderships() throws IOException, InterruptedException {
         long end = System.nanoTime() + SPREADING_LIMIT.toNanos();
@@ -208,19 +216,20 @@ final class SharedCluster implements AutoCloseable {
      * Kills the member that leads the most keyspaces, and leaves it down until the next
      * measurement. The clients are at the other members.
      *
-     * @param writes keeps their connections from one kill to the next
+     * @param writes keeps the clients' connections from one kill to the next
      */
     Failover killMember(FirstWrites writes) throws IOException, InterruptedException {
         awaitAllReplicas(writes);
         List<Long> leaderships = settledLeaderships();
         long most = Collections.max(leaderships);
         int victim = leaderships.indexOf(most);
+        // Spread the keyspaces' clients over the members other than the victim.
         List<String> others =
                 IntStream.range(0, size())
                         .mapToObj(each -> endpoint(each, victim + 1 + each % (members.size() - 1)))
                         .toList();
         long begin = System.nanoTime();
-        // It returns when the process is gone, so no put passes before the signal takes effect.
+        // kill() returns when the process is gone, so no put passes before the signal takes effect.
         members.get(victim).kill();
         return new Failover(most, writes.await(others, begin, LIMIT));
     }

@@ -14,7 +14,8 @@ import java.util.List;
  * The case {@code snapshot} of {@code bench keyspaces}. It compares how fast {@code plinth ctl}
  * saves a snapshot of the main store and of a keyspace with the same content.
  *
- * @param ctl a command whose words are separated by spaces
+ * @param ctl the command that runs {@code plinth ctl}; its words are separated by spaces
+ * @param megabytes the size of the data in each of the two stores
  */
 record SnapshotRates(String ctl, int megabytes) {
     private static final int VALUES_PER_MEGABYTE = 10;
@@ -30,7 +31,7 @@ record SnapshotRates(String ctl, int megabytes) {
         int keyspace = cluster.size() - 1;
         String main = running.only().members().getFirst().endpoint();
         for (String endpoint : List.of(main, cluster.endpoint(keyspace))) {
-            ClosedLoop.fill(endpoint, 1, data);
+            ClosedLoop.fill(endpoint, /* connections= */ 1, data);
         }
         Path file = running.data().resolve("snapshot.db");
         String name = SharedCluster.name(keyspace);
@@ -42,7 +43,7 @@ record SnapshotRates(String ctl, int megabytes) {
         }
         String title = "a snapshot of " + megabytes + " MB, with the start of ctl";
         return new Report(title, "main store", "keyspace")
-                .ratioAtMost("MB/s", ofMain, ofKeyspace, 2);
+                .ratioAtMost("MB/s", ofMain, ofKeyspace, /* limit= */ 2);
     }
 
     /** Saves a snapshot with this command of ctl, and returns the rate in MB/s. */
@@ -60,6 +61,7 @@ record SnapshotRates(String ctl, int megabytes) {
             if (process.waitFor() != 0) {
                 throw new IOException(String.join(" ", words) + " has failed: " + output.strip());
             }
+            // A byte per nanosecond is 1,000 MB/s.
             return Files.size(file) * 1e3 / (System.nanoTime() - begin);
         } finally {
             process.destroyForcibly();

@@ -11,7 +11,8 @@ import java.io.IOException;
 
 /**
  * The part of {@code plinth train} that uses keyspaces. Without it, a member would have to load and
- * verify their classes while an operator waits for the first one, and again at each start.
+ * verify the classes for keyspaces while an operator waits for the first keyspace, and again at
+ * each start.
  */
 public final class TrainingKeyspaces {
     private static final String NAME = "training";
@@ -22,8 +23,8 @@ public final class TrainingKeyspaces {
     /**
      * Creates a keyspace, uses it on each member, and restores it.
      *
-     * @param endpoint of one member, without TLS
-     * @param tlsEndpoints of all members, each on its own host
+     * @param endpoint the endpoint of one member, without TLS
+     * @param tlsEndpoints the TLS endpoints of all members, each on its own host
      */
     public static void run(String endpoint, String[] tlsEndpoints, TlsConfig tls)
             throws IOException {
@@ -38,6 +39,7 @@ public final class TrainingKeyspaces {
                     var _ = client.kv().txn(Txn.of(Put.of(KEY, KEY)));
                 }
             }
+            // The result does not matter: this trains the code for reports.
             var _ = operator.leaderships();
             restore(operator);
         }

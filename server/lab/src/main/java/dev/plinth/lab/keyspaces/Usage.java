@@ -15,7 +15,7 @@ import java.util.List;
  * @param memory resident megabytes with mapped files; a page that processes share counts once
  * @param anonymous resident megabytes without mapped files
  * @param disk megabytes in the data directories
- * @param cpu milliseconds per second
+ * @param cpu milliseconds of CPU time per second
  */
 record Usage(double memory, double anonymous, double disk, double cpu) {
     private static final double MEGA = 1e6;
@@ -73,8 +73,9 @@ record Usage(double memory, double anonymous, double disk, double cpu) {
     }
 
     /**
-     * Subtracts the memory and the disk space of the empty cluster. It does not subtract the CPU
-     * time, because the empty cluster had just started and so used more than usual.
+     * Subtracts the memory and the disk space that the cluster used without keyspaces. It does not
+     * subtract the CPU time, because the empty cluster had just started and so used more than
+     * usual.
      */
     Usage above(Usage empty) {
         return new Usage(

@@ -1,4 +1,7 @@
-/** {@code plinth bench keyspaces}: one cluster with many keyspaces, beside as many clusters. */
+/**
+ * {@code plinth bench keyspaces}: compares one cluster that has many keyspaces with the same number
+ * of separate clusters.
+ */
 @NullMarked
 package dev.plinth.lab.keyspaces;
 

@@ -54,7 +54,7 @@ public final class ClusterLoad implements AutoCloseable {
     private static final int STATUS_SECONDS = 300;
     private static final double LISTS_PER_SECOND = 0.05;
     private static final double KEY_LIST_SECONDS = 60;
-    private static final int EVENTS = 4;
+    private static final int EVENTS_PER_POD = 4;
     private static final int LOADERS = 64;
     private static final int FILL_ATTEMPTS = 5;
 
@@ -75,22 +75,28 @@ public final class ClusterLoad implements AutoCloseable {
 
     private final Clock clock;
     private final int nodes;
+
+    /** Random bytes for the values of all objects. */
     private final byte[] filling = new byte[NODE_BYTES];
+
     private final List<ApiServer> servers = new ArrayList<>();
     private final List<PlinthClient> fullWatchers = new ArrayList<>();
     private final ExecutorService watchers = Executors.newVirtualThreadPerTaskExecutor();
-    private final AtomicLong turn = new AtomicLong();
-    private final AtomicLong serial = new AtomicLong();
-
-    /** The last revision of each node's lease. */
-    private final AtomicLongArray leases;
-
-    /** The last revision of each node's status. */
-    private final AtomicLongArray states;
+    private final AtomicLong nextServer = new AtomicLong();
+    private final AtomicLong lastPodNumber = new AtomicLong();
 
     /**
-     * The number of the pod in each place, which is an index of this array. There are always the
-     * same number of places; when a pod is replaced, the new one gets its place.
+     * The last revision of each node's lease, which is a Kubernetes object and not a lease of etcd.
+     */
+    private final AtomicLongArray leaseRevisions;
+
+    /** The last revision of each node's status. */
+    private final AtomicLongArray statusRevisions;
+
+    /**
+     * The number of the pod in each <em>place</em>, which is an index of this array; 0 before the
+     * place is filled. The number of places is fixed: when a pod is replaced, the new one gets its
+     * place.
      */
     private final AtomicLongArray pods;
 
@@ -123,8 +129,8 @@ public final class ClusterLoad implements AutoCloseable {
         this.clock = clock;
         this.nodes = nodes;
         this.times = new RequestTimes(clock);
-        this.leases = new AtomicLongArray(nodes);
-        this.states = new AtomicLongArray(nodes);
+        this.leaseRevisions = new AtomicLongArray(nodes);
+        this.statusRevisions = new AtomicLongArray(nodes);
         this.pods = new AtomicLongArray(nodes * PODS_PER_NODE);
         this.podRevisions = new AtomicLongArray(nodes * PODS_PER_NODE);
         random.nextBytes(filling);
@@ -145,7 +151,7 @@ public final class ClusterLoad implements AutoCloseable {
 
     /** Returns the API servers in turn. */
     private ApiServer next() {
-        return servers.get((int) (turn.getAndIncrement() % API_SERVERS));
+        return servers.get((int) (nextServer.getAndIncrement() % API_SERVERS));
     }
 
     /**
@@ -168,9 +174,9 @@ public final class ClusterLoad implements AutoCloseable {
     }
 
     /**
-     * Creates all nodes and pods and starts the watches. Comes before the first {@link #run}.
+     * Creates all nodes and pods and starts the watches. Call it before the first {@link #run}.
      *
-     * @throws EtcdException if one could not be created
+     * @throws EtcdException if a node or pod could not be created
      */
     public void fill() throws InterruptedException {
         AtomicReference<@Nullable EtcdException> failure = new AtomicReference<>();
@@ -215,30 +221,39 @@ public final class ClusterLoad implements AutoCloseable {
         fill(place);
     }
 
+    /**
+     * Creates the pod of a place. If a node has the same number as the place, also creates that
+     * node and its lease.
+     */
     private void fill(int place) {
         ObjectStorage storage = next().storage();
         if (place < nodes) {
-            leases.set(place, create(storage, LEASES.concat("node-" + place), LEASE_BYTES));
-            states.set(place, create(storage, NODES.concat("node-" + place), NODE_BYTES));
+            leaseRevisions.set(place, create(storage, LEASES.concat("node-" + place), LEASE_BYTES));
+            statusRevisions.set(place, create(storage, NODES.concat("node-" + place), NODE_BYTES));
         }
         if (pods.get(place) == 0) {
-            pods.set(place, serial.incrementAndGet());
+            pods.set(place, lastPodNumber.incrementAndGet());
         }
         podRevisions.set(place, create(storage, pod(pods.get(place)), POD_BYTES));
     }
 
+    /** Creates an object unless it exists already, and returns its revision. */
     private long create(ObjectStorage storage, Bytes key, int bytes) {
         ObjectStorage.Outcome outcome = storage.create(key, object(bytes), NO_LEASE);
         return outcome.found().map(KeyValue::modRevision).orElse(outcome.revision());
     }
 
-    /** Watches all changes from now on. If the watch fails, a new one starts at that time. */
+    /**
+     * Watches all changes from now on. If the watch fails, a new one starts at the revision that is
+     * current then.
+     */
     private void follow(ObjectStorage storage, Bytes kind) {
         while (true) {
-            try (WatchCursor watch = storage.watch(kind, storage.list(kind, 1).revision())) {
+            try (WatchCursor watch =
+                    storage.watch(kind, storage.list(kind, /* limit= */ 1).revision())) {
                 while (true) {
                     if (watch.next() instanceof WatchSignal.Batch batch) {
-                        note(batch.items());
+                        recordDelays(batch.items());
                     }
                 }
             } catch (EtcdException.Cancelled _) {
@@ -249,7 +264,10 @@ public final class ClusterLoad implements AutoCloseable {
         }
     }
 
-    private void note(List<WatchItem> changes) {
+    /**
+     * Records how long each put took to reach this watcher, by the time at the start of its value.
+     */
+    private void recordDelays(List<WatchItem> changes) {
         long now = clock.monotonicNanos();
         for (WatchItem change : changes) {
             if (change instanceof WatchItem.Put put) {
@@ -263,37 +281,39 @@ public final class ClusterLoad implements AutoCloseable {
         RequestTimes measured = new RequestTimes(clock);
         times = measured;
         long end = clock.monotonicNanos() + TimeUnit.SECONDS.toNanos(seconds);
-        double changes = (double) nodes / NODES_PER_CHANGE;
+        double podsPerSecond = (double) nodes / NODES_PER_CHANGE;
         List<Task> tasks =
                 List.of(
                         new Task(
                                 (double) nodes / LEASE_SECONDS,
                                 (n, due) ->
-                                        report(
+                                        updateNode(
                                                 Kind.NODE_LEASE,
                                                 due,
                                                 LEASES,
-                                                leases,
+                                                leaseRevisions,
                                                 n,
                                                 LEASE_BYTES)),
                         new Task(
                                 (double) nodes / STATUS_SECONDS,
                                 (n, due) ->
-                                        report(
+                                        updateNode(
                                                 Kind.NODE_STATUS,
                                                 due,
                                                 NODES,
-                                                states,
+                                                statusRevisions,
                                                 n,
                                                 NODE_BYTES)),
-                        new Task(changes, (n, due) -> replace(due, (int) (n % pods.length()))),
                         new Task(
-                                changes,
+                                podsPerSecond,
+                                (n, due) -> replacePod(due, (int) (n % pods.length()))),
+                        new Task(
+                                podsPerSecond,
                                 (_, due) ->
                                         times.time(
                                                 Kind.REVISION,
                                                 due,
-                                                () -> next().storage().list(PODS, 1))),
+                                                () -> next().storage().list(PODS, /* limit= */ 1))),
                         new Task(LISTS_PER_SECOND, (_, due) -> listAll(due)),
                         new Task(API_SERVERS * KINDS.size() / KEY_LIST_SECONDS, this::listKeys));
         try (ExecutorService work = Executors.newVirtualThreadPerTaskExecutor();
@@ -318,7 +338,7 @@ public final class ClusterLoad implements AutoCloseable {
     }
 
     /** Updates the lease or the status of the next node, as its kubelet would. */
-    private void report(
+    private void updateNode(
             Kind kind, long due, Bytes prefix, AtomicLongArray revisions, long number, int bytes) {
         int node = (int) (number % nodes);
         Bytes key = prefix.concat("node-" + node);
@@ -328,7 +348,10 @@ public final class ClusterLoad implements AutoCloseable {
                 () -> revisions.set(node, update(key, revisions.get(node), object(bytes))));
     }
 
-    /** Updates an object, again if it has changed since. Returns its new revision. */
+    /**
+     * Updates an object, and tries again if it has changed since {@code modRevision}. Returns its
+     * new revision.
+     */
     private long update(Bytes key, long modRevision, Bytes value) {
         ObjectStorage storage = next().storage();
         ObjectStorage.Outcome outcome = storage.update(key, modRevision, value);
@@ -340,25 +363,25 @@ public final class ClusterLoad implements AutoCloseable {
     }
 
     /** Creates a new pod with its events, and deletes the pod that had this place. */
-    private void replace(long due, int place) {
-        long old = pods.get(place);
+    private void replacePod(long due, int place) {
+        long oldPod = pods.get(place);
         long oldRevision = podRevisions.get(place);
-        long young = serial.incrementAndGet();
+        long newPod = lastPodNumber.incrementAndGet();
         AtomicLong revision = new AtomicLong();
         ApiServer server = next();
-        boolean isThere =
+        boolean isCreated =
                 times.time(
                         Kind.CREATION,
                         due,
-                        () -> revision.set(create(server.storage(), pod(young), POD_BYTES)));
-        if (!isThere) {
+                        () -> revision.set(create(server.storage(), pod(newPod), POD_BYTES)));
+        if (!isCreated) {
             return;
         }
-        // Bound to a node, started, ready.
-        podRevisions.set(place, change(young, revision.get(), 3));
-        pods.set(place, young);
-        for (int i = 0; i < EVENTS; i++) {
-            Bytes event = EVENT_KEYS.concat(nameOf(young) + "." + i);
+        // Three updates: the pod is bound to a node, starts, and becomes ready.
+        podRevisions.set(place, updatePod(newPod, revision.get(), /* count= */ 3));
+        pods.set(place, newPod);
+        for (int i = 0; i < EVENTS_PER_POD; i++) {
+            Bytes event = EVENT_KEYS.concat(nameOf(newPod) + "." + i);
             times.time(
                     Kind.CREATION,
                     clock.monotonicNanos(),
@@ -366,9 +389,9 @@ public final class ClusterLoad implements AutoCloseable {
                             server.storage()
                                     .create(event, object(EVENT_BYTES), server.events().next()));
         }
-        // Marked as deleted, ended.
-        long last = change(old, oldRevision, 2);
-        times.time(Kind.DELETION, clock.monotonicNanos(), () -> delete(pod(old), last));
+        // Two updates: the old pod is marked as deleted, and ends.
+        long last = updatePod(oldPod, oldRevision, /* count= */ 2);
+        times.time(Kind.DELETION, clock.monotonicNanos(), () -> delete(pod(oldPod), last));
     }
 
     private void delete(Bytes key, long modRevision) {
@@ -380,7 +403,7 @@ public final class ClusterLoad implements AutoCloseable {
     }
 
     /** Updates a pod several times; returns its last revision. */
-    private long change(long pod, long modRevision, int count) {
+    private long updatePod(long pod, long modRevision, int count) {
         AtomicLong revision = new AtomicLong(modRevision);
         for (int i = 0; i < count; i++) {
             times.time(
@@ -409,7 +432,10 @@ public final class ClusterLoad implements AutoCloseable {
         times.time(Kind.KEYS, due, () -> next().storage().keys(kind));
     }
 
-    /** Compacts the history up to the previous call, as API servers do every five minutes. */
+    /**
+     * Compacts the history up to the revision at the previous call of this method, as API servers
+     * do every five minutes.
+     */
     public void compact() {
         servers.getFirst().compactor().compact();
     }

@@ -14,7 +14,7 @@ public final class EventLeases {
     private static final int OBJECTS_MAX = 1000;
     private static final Duration SHARED_FOR = Duration.ofMinutes(1);
 
-    /** Short leases are shared for this part of their time to live. */
+    /** A lease is shared for at most its time to live divided by this number. */
     private static final int SHARED_FOR_PART = 20;
 
     private final PlinthClient client;
@@ -22,7 +22,13 @@ public final class EventLeases {
     private final Duration timeToLive;
     private final Duration sharedFor;
     private long lease;
+
+    /**
+     * How many objects share the current lease. It starts at the maximum, so that the first call
+     * grants a lease.
+     */
     private int objects = OBJECTS_MAX;
+
     private Instant sharedUntil = Instant.MIN;
 
     /** The caller closes the client. */

@@ -9,18 +9,19 @@ import dev.plinth.client.Txn;
 import dev.plinth.client.TxnResult;
 
 /**
- * Compacts the history as Kubernetes' API servers do. Each of them calls this every five minutes,
- * and the first one to write a shared key compacts everything up to its previous call. The others
- * see from the version of the key that it is done. Not thread-safe.
+ * Compacts the history as Kubernetes' API servers do. Each of them calls {@link #compact} every
+ * five minutes, and the first one to write a shared key compacts everything up to the revision at
+ * its previous call. The others see from the version of the key that it is done. Not thread-safe.
  */
 public final class HistoryCompactor {
-    private static final Bytes TURN = Bytes.of("compact_rev_key");
+    private static final Bytes SHARED_KEY = Bytes.of("compact_rev_key");
 
     private final PlinthClient client;
 
     /** The version of the shared key, as this object has last seen it. */
-    private long turn;
+    private long seenVersion;
 
+    /** The store's revision at the previous call; 0 before the first call. */
     private long revision;
 
     /** The caller closes the client. */
@@ -38,20 +39,20 @@ public final class HistoryCompactor {
         TxnResult result =
                 client.kv()
                         .txn(
-                                Txn.when(Cmp.version(TURN).is(turn))
-                                        .then(Put.of(TURN, Bytes.of(Long.toString(revision))))
-                                        .orElse(Range.key(TURN)));
+                                Txn.when(Cmp.version(SHARED_KEY).is(seenVersion))
+                                        .then(Put.of(SHARED_KEY, Bytes.of(Long.toString(revision))))
+                                        .orElse(Range.key(SHARED_KEY)));
         long before = revision;
         revision = result.header().revision();
         if (!result.succeeded()) {
-            turn = result.range(0).first().orElseThrow().version();
+            seenVersion = result.range(0).first().orElseThrow().version();
             return false;
         }
-        turn++;
+        seenVersion++;
         if (before == 0) {
             return false;
         }
-        client.kv().compact(before, false);
+        client.kv().compact(before, /* physical= */ false);
         return true;
     }
 }

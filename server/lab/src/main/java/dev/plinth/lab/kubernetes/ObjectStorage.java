@@ -34,14 +34,15 @@ public final class ObjectStorage {
     /** The caller closes the client. */
     public ObjectStorage(PlinthClient client) {
         this.client = client;
-        // Otherwise a member without a leader keeps its watchers waiting.
+        // Watches require a leader. Otherwise a member without one would keep its watchers waiting.
         this.watching = client.with(CallOptions.DEFAULT.withRequiredLeader());
     }
 
     /**
      * The result of a write.
      *
-     * @param revision of the store after it
+     * @param isDone whether the write succeeded
+     * @param revision the store's revision after the request
      * @param found the current object if the write failed and there is one
      */
     public record Outcome(boolean isDone, long revision, Optional<KeyValue> found) {}
@@ -49,14 +50,14 @@ public final class ObjectStorage {
     /**
      * A page of a list.
      *
-     * @param revision of all pages of this list
+     * @param revision the revision at which all pages of this list are read
      * @param next first key of the next page; empty on the last one
      */
     public record Page(List<KeyValue> items, long revision, Optional<Bytes> next) {}
 
     /** Creates an object; fails if it exists. */
     public Outcome create(Bytes key, Bytes value, long lease) {
-        return write(key, 0, Put.of(key, value).lease(lease));
+        return write(key, /* modRevision= */ 0, Put.of(key, value).lease(lease));
     }
 
     /** Updates an object that was last changed at {@code modRevision}. */
@@ -69,11 +70,11 @@ public final class ObjectStorage {
         return write(key, modRevision, Delete.key(key));
     }
 
-    private Outcome write(Bytes key, long expected, Op write) {
+    private Outcome write(Bytes key, long modRevision, Op write) {
         TxnResult result =
                 client.kv()
                         .txn(
-                                Txn.when(Cmp.modRevision(key).is(expected))
+                                Txn.when(Cmp.modRevision(key).is(modRevision))
                                         .then(write)
                                         .orElse(Range.key(key)));
         return new Outcome(
@@ -88,14 +89,14 @@ public final class ObjectStorage {
 
     /** Reads the first page of the current list. */
     public Page list(Bytes prefix, int limit) {
-        return list(prefix, prefix, 0, limit);
+        return list(prefix, /* from= */ prefix, /* revision= */ 0, limit);
     }
 
     /**
      * Reads a page of a list.
      *
-     * @param from its first key
-     * @param revision of the list; 0 for the current one
+     * @param from the first key of the page
+     * @param revision the revision of the list; 0 for the current one
      */
     public Page list(Bytes prefix, Bytes from, long revision, int limit) {
         Bytes end = Objects.requireNonNull(prefix.prefixEnd(), "a prefix of text");

@@ -60,10 +60,12 @@ public final class RequestTimes {
         return true;
     }
 
+    /** Counts a failed request. */
     void fail() {
         failures.incrementAndGet();
     }
 
+    /** Records a latency for its kind and, if that is a write, also for all writes. */
     synchronized void note(Kind kind, long beginNanos, long endNanos) {
         of(kind).record(beginNanos, endNanos);
         switch (kind) {
@@ -82,7 +84,10 @@ public final class RequestTimes {
         return of(kind).millisAt(percent);
     }
 
-    /** The same for all writes. */
+    /**
+     * A percentile of the latency of all kinds of writes together, in milliseconds; NaN if there
+     * were none.
+     */
     public synchronized double writeMillisAt(double percent) {
         return writes.millisAt(percent);
     }

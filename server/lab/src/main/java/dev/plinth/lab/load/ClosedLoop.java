@@ -30,10 +30,10 @@ import org.jspecify.annotations.Nullable;
  * histogram, so there are no locks and no hand-offs.
  */
 public final class ClosedLoop implements AutoCloseable {
-    /** So long that no lease expires during a later measurement. */
+    /** The TTL of the leases. It is so long that none expires during a later measurement. */
     private static final long LEASE_SECONDS = TimeUnit.DAYS.toSeconds(1);
 
-    // A transaction of the load stays within etcd's default limits.
+    // These are for load(), whose transactions stay within etcd's default limits.
     private static final int LOAD_PUTS = 128;
     private static final int LOAD_BYTES = 1 << 20;
     private static final int LOAD_CLIENTS = 16;
@@ -47,6 +47,7 @@ public final class ClosedLoop implements AutoCloseable {
      */
     private final long firstLease = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
+    /** How many clients have a lease. They keep it from one run to the next. */
     private int leases;
 
     public ClosedLoop(String endpoint, int connections) {
@@ -101,14 +102,17 @@ public final class ClosedLoop implements AutoCloseable {
                 : run(workload.method(), numbered, clients, total);
     }
 
-    /** Likewise, for any method that takes a single request. Requests are numbered from 0. */
+    /**
+     * Makes {@code total} calls of any method that takes a single request. Requests are numbered
+     * from 0.
+     */
     public LoadResult run(
             MethodDescriptor<?, ?> method,
             LongFunction<MessageLite> requests,
             int clients,
             long total)
             throws IOException, InterruptedException {
-        return call(newRun(clients, total), clients, method, requests);
+        return runCallers(newRun(clients, total), clients, method, requests);
     }
 
     /** Makes calls until the time is over; each client makes at least one. */
@@ -118,7 +122,7 @@ public final class ClosedLoop implements AutoCloseable {
             int clients,
             Duration time)
             throws IOException, InterruptedException {
-        return call(
+        return runCallers(
                 newRun(clients, LoadRun.ENDLESS).endAfter(time.toNanos()),
                 clients,
                 method,
@@ -126,8 +130,8 @@ public final class ClosedLoop implements AutoCloseable {
     }
 
     /**
-     * Makes at least {@code count} puts in large transactions, which is several times faster than
-     * one by one.
+     * Fills the store: makes at least {@code count} puts in large transactions, which is several
+     * times faster than one by one.
      *
      * @throws IOException if one fails
      */
@@ -145,20 +149,20 @@ public final class ClosedLoop implements AutoCloseable {
     public void compact(long revision) throws IOException, InterruptedException {
         MessageLite request =
                 CompactionRequest.newBuilder().setRevision(revision).setPhysical(true).build();
-        run(KVGrpc.getCompactMethod(), _ -> request, 1, 1);
+        run(KVGrpc.getCompactMethod(), _ -> request, /* clients= */ 1, /* total= */ 1);
     }
 
     private static LoadRun newRun(int clients, long total) {
         return new LoadRun(new SystemClock(), LoadPace.UNLIMITED, clients, total);
     }
 
-    private LoadResult call(
+    private LoadResult runCallers(
             LoadRun run,
             int clients,
             MethodDescriptor<?, ?> method,
             LongFunction<MessageLite> requests)
             throws IOException, InterruptedException {
-        return complete(
+        return runClients(
                 run,
                 clients,
                 client -> new LeanClients.Caller(run, connectionOf(client), method, requests));
@@ -174,7 +178,7 @@ public final class ClosedLoop implements AutoCloseable {
             leases = clients;
         }
         LoadRun run = newRun(clients, total);
-        return complete(
+        return runClients(
                 run,
                 clients,
                 client ->
@@ -190,15 +194,16 @@ public final class ClosedLoop implements AutoCloseable {
         return connections.get(client % connections.size());
     }
 
-    private LoadResult complete(LoadRun run, int clients, IntFunction<LoadRun.Client> client)
+    private LoadResult runClients(LoadRun run, int clients, IntFunction<LoadRun.Client> newClient)
             throws IOException, InterruptedException {
-        List<LoadRun.Client> all = IntStream.range(0, clients).mapToObj(client).toList();
-        // In one task, so that the first requests of a connection share a write like the later
-        // ones.
+        List<LoadRun.Client> all = IntStream.range(0, clients).mapToObj(newClient).toList();
+        // Start all clients in one task, so that the first requests of a connection share a write
+        // like the later ones.
         loop.group().execute(() -> all.forEach(LoadRun.Client::start));
         return resultOf(run);
     }
 
+    /** Waits for the end of a run, and throws if none of its calls succeeded. */
     static LoadResult resultOf(LoadRun run) throws IOException, InterruptedException {
         LoadResult result = run.await();
         if (result.latencies().count() == 0) {

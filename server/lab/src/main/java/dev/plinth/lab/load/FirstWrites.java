@@ -24,9 +24,9 @@ import java.util.concurrent.TimeoutException;
 
 /**
  * Measures how soon each of many stores, such as keyspaces after a restart, acknowledges its first
- * put. Only stores that have not done so get further puts, and all of them together at most 1,000 a
- * second, so the waiting hardly slows down what it waits for. Connections stay open from one
- * measurement to the next.
+ * put. The put is repeated only to stores that have not acknowledged one, and at most 1,000 times a
+ * second in all, so that the measurement hardly slows the stores down. Connections stay open from
+ * one measurement to the next.
  */
 public final class FirstWrites implements AutoCloseable {
     static final PutRequest PUT =
@@ -40,8 +40,9 @@ public final class FirstWrites implements AutoCloseable {
     private static final long AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /**
-     * A put that a member has passed to a dead leader may get no response for many seconds. This
-     * time doubles with each repetition, or members that are only busy would never catch up.
+     * The shortest wait before a request without a response is repeated. A put that a member has
+     * passed to a dead leader may get no response for many seconds. The wait doubles with each
+     * repetition, or members that are only busy would never catch up.
      */
     private static final long AFTER_SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
@@ -156,8 +157,13 @@ public final class FirstWrites implements AutoCloseable {
     private final class Store implements LoadStream.Listener {
         final Round round;
         final String endpoint;
+
+        /** When the request is repeated, unless the store has served it by then. */
         long dueNanos;
+
+        /** How long the next request may stay without a response before it is repeated. */
         long patienceNanos;
+
         boolean isDone;
         String lastError = "no response";
 

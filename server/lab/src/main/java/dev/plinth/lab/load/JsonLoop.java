@@ -41,6 +41,8 @@ public final class JsonLoop {
 
     private final InetSocketAddress address;
     private final List<ByteBuf> requests = new ArrayList<>();
+
+    /** Why the first client that lost its connection has lost it; null if none has. */
     private volatile @Nullable String firstLoss;
 
     /**
@@ -48,14 +50,16 @@ public final class JsonLoop {
      *
      * @param endpoint a host and a port
      * @param path such as {@code /v3/kv/put}
+     * @param requestByNumber creates the requests, which are numbered from 0
      */
-    public JsonLoop(String endpoint, String path, LongFunction<Message> numbered)
+    public JsonLoop(String endpoint, String path, LongFunction<Message> requestByNumber)
             throws IOException {
         this.address = LoadConnection.addressOf(endpoint);
         JsonFormat.Printer printer = JsonFormat.printer().omittingInsignificantWhitespace();
         for (int i = 0; i < DISTINCT_REQUESTS; i++) {
             // Gson escapes the padding of base64. Most clients do not.
-            byte[] body = printer.print(numbered.apply(i)).replace("\\u003d", "=").getBytes(UTF_8);
+            byte[] body =
+                    printer.print(requestByNumber.apply(i)).replace("\\u003d", "=").getBytes(UTF_8);
             byte[] head = head(endpoint, path, body.length).getBytes(UTF_8);
             requests.add(Unpooled.wrappedBuffer(head, body));
         }
@@ -83,17 +87,17 @@ public final class JsonLoop {
         return run(clients, LoadRun.ENDLESS, time.toNanos());
     }
 
-    /** Likewise, until {@code total} calls are made. */
+    /** Makes {@code total} calls. It throws in the same cases as {@link #runFor}. */
     public LoadResult run(int clients, long total) throws IOException, InterruptedException {
-        return run(clients, total, Long.MAX_VALUE);
+        return run(clients, total, /* limitNanos= */ Long.MAX_VALUE);
     }
 
-    private LoadResult run(int clients, long total, long nanos)
+    private LoadResult run(int clients, long total, long limitNanos)
             throws IOException, InterruptedException {
         try (LoopThread loop = new LoopThread()) {
             LoadRun run =
                     new LoadRun(new SystemClock(), LoadPace.UNLIMITED, clients, total)
-                            .endAfter(nanos);
+                            .endAfter(limitNanos);
             IntStream.range(0, clients)
                     .mapToObj(_ -> new Poster(run, loop.group().next()))
                     .toList()
@@ -106,13 +110,16 @@ public final class JsonLoop {
         }
     }
 
-    /** A client whose connection is lost ends the run, because it could only count failures. */
+    /**
+     * A client that posts requests on its own connection. If that is lost, it ends the run, because
+     * it could only count failures.
+     */
     private final class Poster extends LoadRun.Client {
         private final LoadRun run;
         private final EventLoop thread;
         private final Channel channel = new EpollSocketChannel();
         private HttpResponseStatus status = HttpResponseStatus.OK;
-        private String loss = "the server has closed the connection";
+        private String lossReason = "the server has closed the connection";
         private boolean awaitsResponse;
 
         Poster(LoadRun run, EventLoop thread) {
@@ -128,8 +135,9 @@ public final class JsonLoop {
                     channel.connect(address)
                             .addListener(connected -> {
                                 if (!connected.isSuccess()) {
-                                    loss = String.valueOf(connected.cause());
+                                    lossReason = String.valueOf(connected.cause());
                                 }
+                                // Start even without a connection, so that send() reports the loss.
                                 start();
                             });
         }
@@ -148,18 +156,18 @@ public final class JsonLoop {
         private void lost() {
             if (awaitsResponse) {
                 awaitsResponse = false;
-                firstLoss = Objects.requireNonNullElse(firstLoss, loss);
+                firstLoss = Objects.requireNonNullElse(firstLoss, lossReason);
                 run.stop();
-                failed(0, loss);
+                failed(/* kind= */ 0, lossReason);
             }
         }
 
         private void answered() {
             awaitsResponse = false;
             if (status.equals(HttpResponseStatus.OK)) {
-                succeeded(0, now());
+                succeeded(/* kind= */ 0, now());
             } else {
-                failed(0, status.toString());
+                failed(/* kind= */ 0, status.toString());
             }
         }
 
@@ -177,7 +185,7 @@ public final class JsonLoop {
 
             @Override
             public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-                loss = cause.toString();
+                lossReason = cause.toString();
                 var _ = ctx.close();
             }
 

@@ -30,11 +30,12 @@ final class LeanClients {
             this.connection = connection;
         }
 
+        /** Records the outcome of a call, after which this client makes its next one. */
         final void count(Status status) {
             if (status.isOk()) {
-                succeeded(0, now());
+                succeeded(/* kind= */ 0, now());
             } else {
-                failed(0, LoadHeaderCodec.text(status));
+                failed(/* kind= */ 0, LoadHeaderCodec.text(status));
             }
         }
     }

@@ -49,12 +49,12 @@ final class LoadConnection {
 
     private int nextId = 1;
 
-    /** Bytes from the server for which it has not got a window update yet. */
+    /** Received bytes for which this client has not sent a window update yet. */
     private int received;
 
     private boolean isFlushDue;
 
-    /** Why no more streams can start. */
+    /** Why no more streams can start; null while they can. */
     private @Nullable Status refusal;
 
     private LoadConnection(String scheme, String endpoint) {
@@ -94,7 +94,9 @@ final class LoadConnection {
                 endpoint.substring(0, colon), Integer.parseInt(endpoint.substring(colon + 1)));
     }
 
-    /** Makes a call with a single request. The listener hears of it after this method returns. */
+    /**
+     * Makes a call with a single request. The listener is never called before this method returns.
+     */
     void call(MethodDescriptor<?, ?> method, MessageLite request, LoadStream.Listener listener) {
         LoadStream stream = new LoadStream(this, method, listener);
         stream.send(request);
@@ -154,6 +156,7 @@ final class LoadConnection {
         if (refusal != null) {
             end(stream, refusal);
         } else if (nextId < 0) {
+            // The ID has overflowed.
             end(stream, Status.UNAVAILABLE.withDescription("all stream numbers are used up"));
         } else if (hasSettings && streams.size() < streamsMax) {
             try {
@@ -202,7 +205,7 @@ final class LoadConnection {
 
     /** Takes a DATA frame, whose {@code length} includes padding. */
     void data(int id, ByteBuf bytes, int length, boolean isLast) throws IOException {
-        received = replenish(0, received + length, CONNECTION_WINDOW_BYTES);
+        received = replenish(/* id= */ 0, received + length, CONNECTION_WINDOW_BYTES);
         LoadStream stream = streams.get(id);
         if (stream == null) {
             return;
@@ -215,7 +218,12 @@ final class LoadConnection {
         }
     }
 
-    /** Updates a window when a quarter is used, as gRPC for Go does. Returns what remains used. */
+    /**
+     * Sends a window update once a quarter of a window is used, as gRPC for Go does. Returns the
+     * bytes for which no update has been sent yet.
+     *
+     * @param id the stream, or 0 for the connection
+     */
     private int replenish(int id, int used, int size) {
         if (used < size / 4) {
             return used;
@@ -225,6 +233,7 @@ final class LoadConnection {
     }
 
     void headers(int id, ByteBuf block, boolean isLast) throws Http2Exception {
+        // Decode even headers that are not needed, because they may change the HPACK table.
         Http2Headers decoded = headers.response(id, block);
         LoadStream stream = streams.get(id);
         if (isLast && stream != null) {
@@ -269,17 +278,21 @@ final class LoadConnection {
         }
     }
 
-    /** The server still responds to the streams up to {@code lastId}. */
+    /** Takes a GOAWAY frame. The server still responds to the streams up to {@code lastId}. */
     void goAway(int lastId, String reason) {
         refuseAbove(lastId, "GOAWAY: " + reason);
     }
 
     void fail(String reason) {
-        refuseAbove(0, reason);
+        refuseAbove(/* lastId= */ 0, reason);
         flush();
         var _ = channel.close();
     }
 
+    /**
+     * Ends the streams above {@code lastId}, and refuses new ones. All get the status of the first
+     * refusal.
+     */
     private void refuseAbove(int lastId, String reason) {
         Status first = refusal == null ? Status.UNAVAILABLE.withDescription(reason) : refusal;
         refusal = first;

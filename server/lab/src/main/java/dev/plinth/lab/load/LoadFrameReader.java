@@ -27,6 +27,9 @@ final class LoadFrameReader extends ByteToMessageDecoder {
     /** The first frames of a header block that has several. */
     private final ByteBuf headerBlock = Unpooled.buffer(0, HEADER_BLOCK_BYTES_MAX);
 
+    /**
+     * Whether the last HEADERS frame had END_STREAM, which its CONTINUATION frames do not repeat.
+     */
     private boolean doHeadersEndStream;
 
     LoadFrameReader(LoadConnection connection) {
@@ -51,6 +54,7 @@ final class LoadFrameReader extends ByteToMessageDecoder {
             if (in.readableBytes() < Http2CodecUtil.FRAME_HEADER_LENGTH + length) {
                 return;
             }
+            // The first three bytes are the length, which was read above.
             byte type = in.skipBytes(3).readByte();
             int flags = in.readUnsignedByte();
             int stream = Http2CodecUtil.readUnsignedInt(in);

@@ -24,15 +24,18 @@ final class LoadFrameWriter {
         this.channel = channel;
     }
 
-    /** Starts a connection on which the server may send so many bytes ahead, and push nothing. */
+    /**
+     * Writes the client's preface, which turns off server push and announces the two flow-control
+     * windows, in bytes.
+     */
     void preface(int streamWindow, int connectionWindow) {
         buffer().writeBytes(Http2CodecUtil.connectionPrefaceBuf());
-        frame(Http2FrameTypes.SETTINGS, 0, 0, 2 * SETTING_BYTES)
+        frame(Http2FrameTypes.SETTINGS, /* flags= */ 0, /* stream= */ 0, 2 * SETTING_BYTES)
                 .writeChar(Http2CodecUtil.SETTINGS_ENABLE_PUSH)
                 .writeInt(0)
                 .writeChar(Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE)
                 .writeInt(streamWindow);
-        windowUpdate(0, connectionWindow - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
+        windowUpdate(/* stream= */ 0, connectionWindow - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
     }
 
     /** Opens a stream. The block must fit into one frame. */
@@ -41,7 +44,10 @@ final class LoadFrameWriter {
                 .writeBytes(block);
     }
 
-    /** Takes {@code length} bytes from a buffer on the heap. */
+    /**
+     * Writes a DATA frame with the next {@code length} bytes of a heap buffer, and advances that
+     * buffer's position.
+     */
     void data(int stream, ByteBuffer from, int length, boolean isLast) {
         frame(Http2FrameTypes.DATA, isLast ? Http2Flags.END_STREAM : 0, stream, length)
                 .writeBytes(from.array(), from.arrayOffset() + from.position(), length);
@@ -49,20 +55,20 @@ final class LoadFrameWriter {
     }
 
     void windowUpdate(int stream, int bytes) {
-        frame(Http2FrameTypes.WINDOW_UPDATE, 0, stream, Integer.BYTES).writeInt(bytes);
+        frame(Http2FrameTypes.WINDOW_UPDATE, /* flags= */ 0, stream, Integer.BYTES).writeInt(bytes);
     }
 
     void cancel(int stream) {
-        frame(Http2FrameTypes.RST_STREAM, 0, stream, Integer.BYTES)
+        frame(Http2FrameTypes.RST_STREAM, /* flags= */ 0, stream, Integer.BYTES)
                 .writeInt((int) Http2Error.CANCEL.code());
     }
 
     void acknowledgeSettings() {
-        frame(Http2FrameTypes.SETTINGS, Http2Flags.ACK, 0, 0);
+        frame(Http2FrameTypes.SETTINGS, Http2Flags.ACK, /* stream= */ 0, /* length= */ 0);
     }
 
     void acknowledgePing(long payload) {
-        frame(Http2FrameTypes.PING, Http2Flags.ACK, 0, Long.BYTES).writeLong(payload);
+        frame(Http2FrameTypes.PING, Http2Flags.ACK, /* stream= */ 0, Long.BYTES).writeLong(payload);
     }
 
     /** Sends the frames since the last call. */

@@ -23,7 +23,8 @@ final class LoadHeaderCodec {
     private static final AsciiString MESSAGE = AsciiString.cached("grpc-message");
 
     private final DefaultHttp2HeadersEncoder encoder = new DefaultHttp2HeadersEncoder();
-    private final DefaultHttp2HeadersDecoder decoder = new DefaultHttp2HeadersDecoder(false);
+    private final DefaultHttp2HeadersDecoder decoder =
+            new DefaultHttp2HeadersDecoder(/* validateHeaders= */ false);
     private final String scheme;
     private final String authority;
 
@@ -59,7 +60,7 @@ final class LoadHeaderCodec {
 
     /**
      * Whether a block only refers to entries of the table, so that it can be sent again. Only such
-     * a reference starts with a byte whose highest bit is set.
+     * a reference starts with a byte whose highest bit is set, which in Java is a negative byte.
      */
     private static boolean leavesTableUnchanged(byte[] block) {
         for (byte each : block) {
@@ -92,7 +93,7 @@ final class LoadHeaderCodec {
                 .withDescription(message == null ? null : message.toString());
     }
 
-    /** A result in words, for an error message. */
+    /** Formats a status as its code and description, for an error message. */
     static String text(Status status) {
         String description = status.getDescription();
         return status.getCode() + (description == null ? "" : ": " + description);

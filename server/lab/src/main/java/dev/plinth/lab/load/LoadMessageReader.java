@@ -17,6 +17,7 @@ final class LoadMessageReader {
 
     private final Receiver receiver;
 
+    /** The start of a message whose rest has not arrived yet. */
     private final ByteBuf partial = Unpooled.buffer();
 
     LoadMessageReader(Receiver receiver) {
@@ -26,16 +27,17 @@ final class LoadMessageReader {
     void add(ByteBuf bytes) throws IOException {
         if (partial.isReadable()) {
             partial.writeBytes(bytes);
-            messages(partial);
+            deliverWholeMessages(partial);
             partial.discardReadBytes();
         } else {
-            messages(bytes);
+            deliverWholeMessages(bytes);
             partial.clear().writeBytes(bytes);
         }
     }
 
-    private void messages(ByteBuf in) throws IOException {
+    private void deliverWholeMessages(ByteBuf in) throws IOException {
         while (in.readableBytes() >= LoadStream.PREFIX_BYTES) {
+            // The length follows the byte that says whether the message is compressed.
             long length = in.getUnsignedInt(in.readerIndex() + 1);
             if (length > in.readableBytes() - LoadStream.PREFIX_BYTES) {
                 return;

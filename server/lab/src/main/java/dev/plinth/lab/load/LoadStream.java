@@ -19,7 +19,10 @@ final class LoadStream {
 
     /** Receives the server's side of a call, on the event loop. */
     interface Listener {
-        /** The next bytes of the responses with their prefixes; valid until this method returns. */
+        /**
+         * Receives the next bytes of the responses, with their prefixes. They are valid until this
+         * method returns.
+         */
         void data(ByteBuf bytes) throws IOException;
 
         /** The call is over. Nothing follows. */
@@ -28,6 +31,8 @@ final class LoadStream {
 
     private final LoadConnection connection;
     private final Queue<ByteBuffer> unsent = new ArrayDeque<>(1);
+
+    /** Whether {@link #finish} was called. */
     private boolean isFinished;
 
     final MethodDescriptor<?, ?> method;
@@ -36,12 +41,16 @@ final class LoadStream {
     /** The stream's ID in HTTP/2; 0 until the headers are written. */
     int id;
 
-    /** What the server has allowed beyond the initial window, minus what was sent. */
+    /**
+     * The bytes of the server's window updates, minus the bytes sent. The stream may still send its
+     * initial window plus this number.
+     */
     long credit;
 
-    /** Bytes from the server for which it has not got a window update yet. */
+    /** Received bytes for which this client has not sent a window update yet. */
     int received;
 
+    /** Whether the listener has been told that the call has ended. */
     boolean isOver;
 
     /** Creates a call. Nothing is sent until its first message. */
@@ -67,6 +76,7 @@ final class LoadStream {
     void finish() {
         isFinished = true;
         if (unsent.isEmpty()) {
+            // No message is left to carry END_STREAM, so an empty DATA frame does.
             enqueue(ByteBuffer.allocate(0));
         }
     }

@@ -26,12 +26,12 @@ final class LoopThread implements AutoCloseable {
         this.tls = tls;
     }
 
-    /** Opens a connection for load. Only the thread may use it. */
+    /** Opens a connection for load. Only the event-loop thread may use it. */
     LoadConnection open(String endpoint) {
         return LoadConnection.open(group.next(), endpoint, tls);
     }
 
-    /** Runs tasks on the thread. */
+    /** Returns the group that consists of this one thread, to run tasks on it. */
     EventLoopGroup group() {
         return group;
     }

@@ -27,10 +27,11 @@ public final class OpenWatches implements AutoCloseable {
     private final LoopThread loop = new LoopThread();
 
     /**
-     * Connects to one store after the other, and then puts a key into each. Returns the number of
-     * stores in which every watch has got that event. The connections stay open.
+     * Opens {@code connectionsPerStore} watches at one store after the other, and then puts the
+     * watched key into each store. Returns the number of stores in which every watch has got that
+     * event. The connections stay open.
      */
-    public int servedStores(List<String> endpoints, int connections)
+    public int servedStores(List<String> endpoints, int connectionsPerStore)
             throws IOException, InterruptedException {
         List<List<Watch>> stores = new ArrayList<>();
         // The connections for the puts are opened first, because the watches may use up the
@@ -39,17 +40,17 @@ public final class OpenWatches implements AutoCloseable {
             var _ = writes.await(endpoints, System.nanoTime(), LIMIT);
             for (String endpoint : endpoints) {
                 List<Watch> watches = new ArrayList<>();
-                while (watches.size() < connections) {
+                while (watches.size() < connectionsPerStore) {
                     watches.add(open(endpoint));
                 }
-                var _ = all(watches.stream().map(watch -> watch.created).toList());
+                var _ = awaitAllTrue(watches.stream().map(watch -> watch.created).toList());
                 stores.add(watches);
             }
             var _ = writes.await(endpoints, System.nanoTime(), LIMIT);
         }
         int served = 0;
         for (List<Watch> watches : stores) {
-            served += all(watches.stream().map(watch -> watch.event).toList()) ? 1 : 0;
+            served += awaitAllTrue(watches.stream().map(watch -> watch.event).toList()) ? 1 : 0;
         }
         return served;
     }
@@ -64,8 +65,8 @@ public final class OpenWatches implements AutoCloseable {
         return watch;
     }
 
-    /** Waits for all results. One that does not come in time is false. */
-    private static boolean all(List<CompletableFuture<Boolean>> results) {
+    /** Waits for all results. A result that does not come in time counts as false. */
+    private static boolean awaitAllTrue(List<CompletableFuture<Boolean>> results) {
         for (CompletableFuture<Boolean> result : results) {
             var _ = result.completeOnTimeout(false, LIMIT.toSeconds(), TimeUnit.SECONDS);
         }
@@ -78,7 +79,8 @@ public final class OpenWatches implements AutoCloseable {
 
         @Override
         public void data(ByteBuf bytes) {
-            // Each response is small enough for one frame.
+            // Each response is small enough for one frame. The first confirms the watch, and the
+            // next is an event.
             if (!created.complete(true)) {
                 event.complete(true);
             }

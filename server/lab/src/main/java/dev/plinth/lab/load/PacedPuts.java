@@ -61,14 +61,14 @@ public final class PacedPuts implements AutoCloseable {
         this(endpoint, perSecond, inTurn(value));
     }
 
-    /** Likewise, with any requests. They are numbered from 0. */
+    /** Starts at once to send these requests, which are numbered from 0. */
     public PacedPuts(String endpoint, int perSecond, LongFunction<PutRequest> requests) {
         this(List.of(endpoint), perSecond, requests);
     }
 
     /**
-     * Likewise, to several stores in turn. The rate is the sum for all stores, and each store's
-     * requests are numbered from 0.
+     * Starts at once to send requests to several stores in turn. The rate is the sum for all
+     * stores, and each store's requests are numbered from 0.
      */
     public PacedPuts(List<String> endpoints, int perSecond, LongFunction<PutRequest> requests) {
         this.requests = requests;
@@ -123,7 +123,7 @@ public final class PacedPuts implements AutoCloseable {
 
     /**
      * Lets the puts run for {@code settle}, so that earlier work can end, and then returns the
-     * results of a phase of this length.
+     * results of a phase that lasts for {@code length}.
      */
     public Latencies measurePhase(Duration settle, Duration length)
             throws IOException, InterruptedException {

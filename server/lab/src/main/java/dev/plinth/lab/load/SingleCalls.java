@@ -40,8 +40,9 @@ public final class SingleCalls {
     /**
      * Makes no call yet.
      *
-     * @param leader a client of the leader alone
-     * @param count calls for each figure
+     * @param leader a client that is connected only to the leader
+     * @param roundTrip the time of a round trip between two members
+     * @param count how many calls each measurement times; {@link #busyGets} times twice as many
      */
     public SingleCalls(PlinthClient leader, Duration roundTrip, int count) {
         this.leader = leader;
@@ -74,17 +75,17 @@ public final class SingleCalls {
         }
     }
 
-    /** Puts in a quiet cluster. */
+    /** Times puts in a quiet cluster. */
     public List<Double> puts(PlinthClient client) throws InterruptedException {
-        return time(count, 1, 0.5, () -> put(client));
+        return time(count, /* quietTrips= */ 1, /* randomTrips= */ 0.5, () -> put(client));
     }
 
-    /** Linearizable gets in a quiet cluster. */
+    /** Times linearizable gets in a quiet cluster. */
     public List<Double> gets(PlinthClient client) throws InterruptedException {
-        return time(count, 0, 0.5, () -> get(client));
+        return time(count, /* quietTrips= */ 0, /* randomTrips= */ 0.5, () -> get(client));
     }
 
-    /** Gets while four more clients read at the same member, and one writes at the leader. */
+    /** Times gets while four more clients read at the same member, and one writes at the leader. */
     public List<Double> busyGets(PlinthClient client) throws IOException, InterruptedException {
         AtomicBoolean isDone = new AtomicBoolean();
         List<Future<?>> others = new ArrayList<>();
@@ -96,14 +97,20 @@ public final class SingleCalls {
                         threads.submit(() -> {
                             while (!isDone.get()) {
                                 call.run();
-                                pause(0, 0.25);
+                                pause(/* trips= */ 0, /* randomTrips= */ 0.25);
                             }
                             return null;
                         }));
             }
             try {
-                // A read may wait for a round of two trips, so it must begin anywhere in one.
-                times = time(2 * count, 0, 2, () -> get(client));
+                // A read may have to wait for a round of confirmation that takes two round trips.
+                // The pause lets the reads begin at any point of such a round.
+                times =
+                        time(
+                                2 * count,
+                                /* quietTrips= */ 0,
+                                /* randomTrips= */ 2,
+                                () -> get(client));
             } finally {
                 isDone.set(true);
             }
@@ -119,9 +126,10 @@ public final class SingleCalls {
         List<Double> times = new ArrayList<>();
         try (WatchCursor watch = client.watches().open(WatchSpec.key(KEY).from(put(leader)));
                 ExecutorService thread = Executors.newVirtualThreadPerTaskExecutor()) {
+            // Skip the event of the put at whose revision the watch starts.
             awaitEvent(watch);
             for (int i = 0; i < count; i++) {
-                pause(1, 0.5);
+                pause(/* trips= */ 1, /* randomTrips= */ 0.5);
                 long start = System.nanoTime();
                 Future<?> put = thread.submit(() -> put(leader));
                 awaitEvent(watch);

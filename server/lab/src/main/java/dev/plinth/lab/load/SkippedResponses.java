@@ -27,7 +27,7 @@ public final class SkippedResponses {
 
     private SkippedResponses() {}
 
-    /** A method whose responses are read, but not decoded. */
+    /** Returns a copy of the method whose responses are read, but not decoded. */
     public static <Q> MethodDescriptor<Q, Boolean> of(MethodDescriptor<Q, ?> method) {
         return method.toBuilder(method.getRequestMarshaller(), SKIP).build();
     }

@@ -66,7 +66,8 @@ final class WatchEventCounter implements LoadStream.Listener {
     }
 
     private void prefixByte(byte next) {
-        // The four bytes of the length push out everything before them.
+        // The prefix is a flag byte and four bytes of length. Those four shift the flag and the
+        // previous length out of the int.
         messageLength = (messageLength << Byte.SIZE) | Byte.toUnsignedInt(next);
         if (++prefixBytes == LoadStream.PREFIX_BYTES) {
             prefixBytes = 0;
@@ -78,6 +79,7 @@ final class WatchEventCounter implements LoadStream.Listener {
         varint |= (next & 0x7fL) << shift;
         shift += 7;
         if (next < 0) {
+            // The highest bit says that the varint has further bytes.
             return;
         }
         if (tag == 0) {

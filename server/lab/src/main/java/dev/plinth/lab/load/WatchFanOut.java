@@ -51,14 +51,19 @@ public final class WatchFanOut implements AutoCloseable {
             failure.completeExceptionally(new IOException(reason));
         }
 
+        /** Raises the expected counts, and completes {@code signal} once they are reached. */
         void expect(int moreCreated, long moreEvents, CompletableFuture<Void> signal) {
             expectedCreated += moreCreated;
             expectedEvents += moreEvents;
             reached = signal;
+            // The counts may have been reached already.
             add(0, 0);
         }
 
-        /** Other threads may see slightly older values. */
+        /**
+         * Describes the progress for an error message. Other threads than the event loop may see
+         * slightly older values.
+         */
         String text() {
             return String.format(
                     Locale.ROOT,
@@ -68,6 +73,7 @@ public final class WatchFanOut implements AutoCloseable {
         }
     }
 
+    /** Opens watchers that all watch the same key. */
     public WatchFanOut(String endpoint, ByteString key, int watchers, int streams, int connections)
             throws IOException, InterruptedException {
         this(
@@ -80,7 +86,8 @@ public final class WatchFanOut implements AutoCloseable {
 
     /**
      * Opens the watchers, spread evenly over the streams, and the streams over the connections.
-     * Returns when the server has confirmed all watchers. Puts have as many connections again.
+     * Returns when the server has confirmed all watchers. The puts use the same number of separate
+     * connections.
      *
      * @param watch the request of each watcher, by its number from 0
      */
@@ -99,7 +106,7 @@ public final class WatchFanOut implements AutoCloseable {
         }
         loop.group().execute(() -> create(watch, watchers, streams, opened));
         try {
-            await(watchers, 0);
+            await(watchers, /* moreEvents= */ 0);
         } catch (IOException | InterruptedException e) {
             close();
             throw e;
@@ -128,6 +135,7 @@ public final class WatchFanOut implements AutoCloseable {
      * Puts the first watcher's key {@code count} times, one after the other, and waits until every
      * watcher of that key has seen all puts.
      *
+     * @param watchers how many of the watchers watch that key
      * @return nanoseconds from the first put to the last event
      */
     public long run(int count, ByteString value, long watchers)
@@ -135,7 +143,7 @@ public final class WatchFanOut implements AutoCloseable {
         PutRequest put = PutRequest.newBuilder().setKey(firstKey).setValue(value).build();
         long start = System.nanoTime();
         if (count > 0) {
-            puts.run(KVGrpc.getPutMethod(), _ -> put, 1, count).requireNoFailure();
+            puts.run(KVGrpc.getPutMethod(), _ -> put, /* clients= */ 1, count).requireNoFailure();
         }
         awaitEvents(count * watchers);
         return System.nanoTime() - start;
@@ -148,9 +156,9 @@ public final class WatchFanOut implements AutoCloseable {
         awaitEvents(keys.keySpace());
     }
 
-    /** Waits for so many events beyond those that were waited for before. */
+    /** Waits for {@code count} events in addition to those that earlier calls have waited for. */
     public void awaitEvents(long count) throws IOException, InterruptedException {
-        await(0, count);
+        await(/* moreCreated= */ 0, count);
     }
 
     private void await(int moreCreated, long moreEvents) throws IOException, InterruptedException {

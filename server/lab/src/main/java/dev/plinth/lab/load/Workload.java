@@ -21,7 +21,10 @@ import java.util.Random;
  */
 public enum Workload {
     PUT,
-    /** A put behind a comparison of the key's revision, as Kubernetes writes; it always holds. */
+    /**
+     * A put behind a comparison of the key's revision, as Kubernetes writes. The comparison is
+     * always true.
+     */
     TXN,
     /** Ten puts in one transaction. */
     TXN_10,
@@ -40,15 +43,18 @@ public enum Workload {
         };
     }
 
-    /** The request with this number. The number of a renewal is the ID of its lease. */
+    /**
+     * Creates the request with this number. For {@link #LEASE_KEEP_ALIVE}, the number is the ID of
+     * the lease.
+     */
     public MessageLite request(Requests requests, long number) {
         return switch (this) {
             case PUT -> requests.put(number);
-            case TXN -> requests.txn(number, 1);
-            case TXN_10 -> requests.txn(number, 10);
-            case GET -> requests.get(number, false);
-            case GET_SERIALIZABLE -> requests.get(number, true);
-            case RANGE_100 -> requests.range(number, 100);
+            case TXN -> requests.txn(number, /* puts= */ 1);
+            case TXN_10 -> requests.txn(number, /* puts= */ 10);
+            case GET -> requests.get(number, /* serializable= */ false);
+            case GET_SERIALIZABLE -> requests.get(number, /* serializable= */ true);
+            case RANGE_100 -> requests.range(number, /* limit= */ 100);
             case LEASE_KEEP_ALIVE -> LeaseKeepAliveRequest.newBuilder().setID(number).build();
         };
     }
@@ -64,7 +70,8 @@ public enum Workload {
      * Creates requests for a key space. Each call builds its own request, as a real client does.
      *
      * @param keySpace the number of keys
-     * @param step multiplies a request's number to give that of its key; 1 for ascending keys
+     * @param step a request's number times this step, modulo the key space, gives the digits of its
+     *     key; 1 for ascending keys
      */
     public record Requests(int keySpace, ByteString value, long step) {
         /**
@@ -87,9 +94,9 @@ public enum Workload {
             return new Requests(keySpace, ByteString.copyFrom(value), STEP);
         }
 
-        /** The same keys in ascending instead of scattered order. */
+        /** Returns requests for the same keys in ascending instead of scattered order. */
         public Requests inKeyOrder() {
-            return new Requests(keySpace, value, 1);
+            return new Requests(keySpace, value, /* step= */ 1);
         }
 
         public PutRequest put(long number) {
@@ -97,8 +104,8 @@ public enum Workload {
         }
 
         /**
-         * A transaction with this many puts. The numbers of its keys, as in {@link #key}, follow
-         * each other.
+         * Creates a transaction with this many puts, whose keys have consecutive numbers (see
+         * {@link #key}). Its comparison, that a revision is greater than -1, is always true.
          */
         TxnRequest txn(long number, int puts) {
             TxnRequest.Builder txn =
@@ -122,7 +129,10 @@ public enum Workload {
                     .build();
         }
 
-        /** Lists keys from one on, up to the end of those that begin with {@code bench/}. */
+        /**
+         * Creates a request for up to {@code limit} keys that begin with {@code bench/}, starting
+         * at the key with this number.
+         */
         public RangeRequest range(long number, int limit) {
             return RangeRequest.newBuilder()
                     .setKey(key(number))

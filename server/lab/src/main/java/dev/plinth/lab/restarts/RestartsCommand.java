@@ -37,6 +37,7 @@ public final class RestartsCommand extends PeerMeasurement {
      */
     private static final Duration LEAD_TIME = Duration.ofSeconds(2);
 
+    /** The ways to restart a member. */
     private enum Way {
         TAKE_OVER,
         SIGTERM
@@ -86,13 +87,13 @@ public final class RestartsCommand extends PeerMeasurement {
         peerFlags = new PeerFlags(flags, conditions);
         peerFlags.raiseQuota();
         peerFlags.useKubeadmSnapshotCount();
-        load = GoLoad.of(flags, flags.count("val-size", 0));
-        sizes = flags.counts("members", 1, MEMBERS_MAX);
+        load = GoLoad.of(flags, flags.count("val-size", /* min= */ 0));
+        sizes = flags.counts("members", /* min= */ 1, MEMBERS_MAX);
         ways = flags.choices("by", Way.values(), PeerMeasurement::word);
-        runs = flags.count("runs", 1);
-        warmUp = Duration.ofSeconds(flags.count("warm-up-seconds", 0));
-        undisturbed = Duration.ofSeconds(flags.count("seconds", 1));
-        pause = Duration.ofSeconds(flags.count("pause-seconds", 0));
+        runs = flags.count("runs", /* min= */ 1);
+        warmUp = Duration.ofSeconds(flags.count("warm-up-seconds", /* min= */ 0));
+        undisturbed = Duration.ofSeconds(flags.count("seconds", /* min= */ 1));
+        pause = Duration.ofSeconds(flags.count("pause-seconds", /* min= */ 0));
     }
 
     public static Command command(Console console) {
@@ -111,7 +112,7 @@ public final class RestartsCommand extends PeerMeasurement {
                                 Each run starts new processes with 10,000 values, for one server at a time and in alternating
                                 order. The last table of each size has the median and range of the runs and of their ratios.
                                 """)
-                        .flags(Conditions.flags(true))
+                        .flags(Conditions.flags(/* isSecure= */ true))
                         .flags(
                                 GoLoad.PROGRAM,
                                 Flag.counts("members", "3,1", "Sizes of the clusters"),
@@ -154,6 +155,7 @@ public final class RestartsCommand extends PeerMeasurement {
     private Map<String, List<Run>> runAll(int members, int number)
             throws IOException, InterruptedException {
         Map<String, List<Run>> results = new LinkedHashMap<>();
+        // Fix the order of the columns first, because the order of the measurements alternates.
         peerFlags.names().forEach(name -> results.put(name, List.of()));
         for (String name : Rounds.orderOfRun(peerFlags.names(), number)) {
             results.put(name, List.of(runOne(name, members)));
@@ -177,7 +179,7 @@ public final class RestartsCommand extends PeerMeasurement {
             }
             progress(name + " is undisturbed");
             Calls calm = steady.during(() -> runFor(undisturbed));
-            // In this order, because only a take-over leaves the members warm.
+            // The take-over comes before SIGTERM, because only a take-over leaves the members warm.
             Calls takeOver =
                     takesOver ? steady.during(() -> roll(peer, Way.TAKE_OVER)) : Calls.NONE;
             Calls sigterm =
@@ -197,7 +199,8 @@ public final class RestartsCommand extends PeerMeasurement {
                 case TAKE_OVER -> member.takeOver();
                 case SIGTERM -> member.restartUntimed();
             }
-            // While the next process warms up, the clients show the effects of this take-over.
+            // Take-overs need no pause between them: the next process warms up first, and meanwhile
+            // the load measures the effects of this one.
             if (way == Way.SIGTERM || member.equals(peer.members().getLast())) {
                 runFor(pause);
             }

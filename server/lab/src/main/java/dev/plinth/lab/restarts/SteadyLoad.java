@@ -15,9 +15,14 @@ record SteadyLoad(GoLoad program, PeerCluster peer) {
 
     private static final String FLAGS = "-work update -clients 64 -rate 300 -watchers 3 -steady";
 
-    /** The calls of a period, each timed from when it was due. */
+    /**
+     * The results of the calls of a period. Each call is timed from when it was due.
+     *
+     * @param failed the number of failed calls
+     * @param seconds the length of the period
+     */
     record Calls(double p99Millis, double longestMillis, double failed, double seconds) {
-        /** For what was not measured. */
+        /** Stands for a period that was not measured. */
         static final Calls NONE = new Calls(Double.NaN, Double.NaN, Double.NaN, Double.NaN);
     }
 

@@ -11,8 +11,9 @@ import java.util.function.ToDoubleFunction;
  * A table of medians, spreads and ratios to the first peer, with one line per figure. Peers are the
  * servers that are compared.
  *
- * @param figures the lines
- * @param rounds of each peer; ratios refer to the first peer
+ * @param figures the lines of the table
+ * @param rounds the results of each peer's rounds, by the peer's name; ratios refer to the first
+ *     peer
  */
 public record ComparisonTable<T>(
         String title, List<Figure<T>> figures, Map<String, List<T>> rounds) {
@@ -22,20 +23,22 @@ public record ComparisonTable<T>(
     /**
      * A line of the table.
      *
-     * @param <T> what was measured; NaN values are left out
+     * @param <T> the results of one round
+     * @param of takes the figure from those results; NaN values are left out
      * @param isRate true if higher values are better
      */
     public record Figure<T>(String name, ToDoubleFunction<T> of, boolean isRate) {
         public Figure(String name, ToDoubleFunction<T> of) {
-            this(name, of, false);
+            this(name, of, /* isRate= */ false);
         }
     }
 
     /**
      * A cell: one figure of one peer.
      *
-     * @param median with the spread, formatted
-     * @param ratio to the first peer; empty for the first peer, and if there is none
+     * @param median the median and its range, as text
+     * @param ratio the ratio to the first peer, as text; empty for the first peer, and if there is
+     *     no ratio
      */
     public record Cell(String median, String ratio) {}
 
@@ -58,18 +61,18 @@ public record ComparisonTable<T>(
             Function<Figure<T>, List<String>> cells) {
         StringBuilder text = new StringBuilder(title).append('\n');
         text.append(" ".repeat(NAME_WIDTH + 2));
-        columns.forEach(name -> text.append(right(name)));
+        columns.forEach(name -> text.append(alignRight(name)));
         text.append('\n');
         for (Figure<T> figure : figures) {
             text.append("  ").append(figure.name());
             text.append(" ".repeat(Math.max(1, NAME_WIDTH - figure.name().length())));
-            cells.apply(figure).forEach(cell -> text.append(right(cell)));
+            cells.apply(figure).forEach(cell -> text.append(alignRight(cell)));
             text.append('\n');
         }
         return text.toString();
     }
 
-    private static String right(String text) {
+    private static String alignRight(String text) {
         return " ".repeat(Math.max(1, CELL_WIDTH - text.length())) + text;
     }
 
@@ -85,7 +88,7 @@ public record ComparisonTable<T>(
         return cells;
     }
 
-    /** A figure in all rounds of a peer. */
+    /** The median and range of a figure over all rounds of a peer. */
     Spread spread(Figure<T> figure, String peer) {
         return Spread.of(rounds.getOrDefault(peer, List.of()), figure.of());
     }

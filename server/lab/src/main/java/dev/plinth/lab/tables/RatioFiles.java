@@ -37,7 +37,8 @@ public final class RatioFiles {
     }
 
     /**
-     * Does what the flags ask for.
+     * Writes the ratios to the file of {@code --record}, and compares them with the file of {@code
+     * --against}, if these flags are given.
      *
      * @throws ToolFailure if a ratio has become worse
      */

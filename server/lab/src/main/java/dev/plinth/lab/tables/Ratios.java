@@ -15,11 +15,14 @@ import java.util.Map;
  * The ratios between two servers' results. Stored in a file, they show later what has become
  * slower. Ratios depend less on the machine than the results themselves.
  *
- * <p>Each line of the file contains the load, the figure and the ratio, separated by tabs. Empty
- * lines and lines that start with {@code #} are ignored.
+ * <p>Each line of the file contains the load (the title of a table), the name of a figure and the
+ * ratio, separated by tabs. Empty lines and lines that start with {@code #} are ignored.
  */
 public final class Ratios {
-    /** Ratios that are worse by this factor are reported. Medians of five rounds vary by 20 %. */
+    /**
+     * Ratios that are worse by more than this factor are reported. Medians of five rounds vary by
+     * 20 %.
+     */
     private static final double TOLERANCE = 1.25;
 
     private static final int COLUMNS = 3;
@@ -73,25 +76,25 @@ public final class Ratios {
      */
     List<String> worseThan(Path file) throws IOException {
         List<String> worse = new ArrayList<>();
-        boolean isKnown = false;
-        int number = 0;
+        boolean hasMeasuredLoad = false;
+        int lineNumber = 0;
         for (String line : Files.readString(file, StandardCharsets.UTF_8).lines().toList()) {
-            number++;
+            lineNumber++;
             if (line.isBlank() || line.startsWith("#")) {
                 continue;
             }
             String[] columns = line.strip().split("\t", -1);
-            double before = columns.length == COLUMNS ? parsed(columns[2]) : Double.NaN;
+            double before = columns.length == COLUMNS ? parseOrNaN(columns[2]) : Double.NaN;
             if (Double.isNaN(before)) {
                 throw new IOException(
                         "%s:%s: expected a load, a figure and a ratio, separated by tabs: %s"
-                                .formatted(file, number, line));
+                                .formatted(file, lineNumber, line));
             }
             Ratio now = all.get(new Key(columns[0], columns[1]));
             if (now == null) {
                 continue;
             }
-            isKnown = true;
+            hasMeasuredLoad = true;
             double loss = now.isRate() ? before / now.value() : now.value() / before;
             if (loss > TOLERANCE) {
                 worse.add(
@@ -104,14 +107,14 @@ public final class Ratios {
                                 before));
             }
         }
-        if (!isKnown) {
+        if (!hasMeasuredLoad) {
             throw new IOException(
                     file + " has no ratios for these loads; --record writes the current ones");
         }
         return worse;
     }
 
-    private static double parsed(String ratio) {
+    private static double parseOrNaN(String ratio) {
         try {
             return Double.parseDouble(ratio);
         } catch (NumberFormatException _) {

@@ -18,15 +18,15 @@ public final class Rounds {
     /**
      * The round that is being measured.
      *
-     * @param number 1 for the first round that counts; 0 for a warm-up
-     * @param count of the rounds that count
+     * @param number 1 for the first measured round; 0 for a warm-up
+     * @param count the number of measured rounds, without the warm-up
      */
     public record Round(int number, int count) {
         public boolean isWarmUp() {
             return number == 0;
         }
 
-        /** Such as "round 2 of 5", for a line of progress. */
+        /** Returns a text such as "round 2 of 5", for a progress message. */
         public String text() {
             return "round " + number + " of " + count;
         }
@@ -60,14 +60,15 @@ public final class Rounds {
             int count, List<C> columns, Function<C, String> name, Step<C, T> step)
             throws IOException, InterruptedException {
         for (C column : columns) {
-            var _ = step.measure(column, new Round(0, count));
+            var _ = step.measure(column, new Round(/* number= */ 0, count));
         }
         return measure(count, columns, name, step);
     }
 
     /**
      * The order of the servers in one of the separate runs of a {@link RunsTable}. It alternates,
-     * so that no server always comes first, or always finds what another left to the disk.
+     * so that no server always comes first, or always runs while the disk is still busy with
+     * another's data.
      *
      * @param run 1 for the first
      */

@@ -6,8 +6,8 @@ import java.util.List;
 
 /**
  * Sums up separate runs of one comparison: the median and range of each peer's figures, and of the
- * ratios within each run. These ratios depend less on what else the machine did than a ratio of
- * medians.
+ * ratios within each run. Other work on the machine distorts these ratios less than it would
+ * distort a ratio of the medians of all runs.
  *
  * @param runs at least one; all have the same figures and peers
  */

@@ -31,7 +31,7 @@ public record Spread(double[] sorted) {
     }
 
     String text() {
-        return text("", Spread::number);
+        return text(/* prefix= */ "", Spread::number);
     }
 
     String textOfRatios() {

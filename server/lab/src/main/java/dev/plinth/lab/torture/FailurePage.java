@@ -16,13 +16,21 @@ import java.util.Set;
  * The HTML report of a round of {@code plinth torture} in which a member broke one of etcd's
  * promises. It shows the faults, the availability, and each violation with the calls around it.
  *
- * @param command that repeats the same faults
- * @param members their names, in the order of the rows
+ * @param command the command line that repeats the same faults
+ * @param members the members' names, in the order of the timeline's rows
  */
 record FailurePage(TortureRound.Result result, String command, List<String> members) {
-    private static final int DRAWN_MAX = 10;
+    /** How many violations get a timeline of their own. */
+    private static final int VIOLATIONS_DRAWN_MAX = 10;
+
     private static final int CALLS_DRAWN_MAX = 3_000;
+
+    /**
+     * How far a violation's timeline reaches back. It ends {@link #AFTER_NANOS} after the
+     * violation.
+     */
     private static final long BEFORE_NANOS = 3_000_000_000L;
+
     private static final long AFTER_NANOS = 500_000_000L;
 
     String html() {
@@ -35,20 +43,21 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
                 .append(".</p>\n<p>The same faults again: <code>")
                 .append(HtmlPage.escape(command))
                 .append("</code></p>\n<div class=\"tiles\">\n");
-        tile(body, "violations", result.violations().count());
-        tile(body, "calls", result.operations().size());
-        tile(body, "revisions", result.revisions());
-        tile(body, "faults", result.disturbances().size());
+        appendTile(body, "violations", result.violations().count());
+        appendTile(body, "calls", result.operations().size());
+        appendTile(body, "revisions", result.revisions());
+        appendTile(body, "faults", result.disturbances().size());
         body.append("</div>\n<h2>Faults</h2>\n");
         long end =
                 result.operations().stream().mapToLong(Operation::end).max().orElse(BEFORE_NANOS);
         body.append(new TimelineChart(0, end).members(members, result.disturbances()).svg());
-        faults(body);
-        availability(body);
+        appendFaults(body);
+        appendAvailability(body);
         body.append("<h2>Violations</h2>\n");
-        List<Violation> first = result.violations().first();
-        for (int i = 0; i < first.size(); i++) {
-            violation(body, first.get(i), i < DRAWN_MAX);
+        // Only the first violations are kept.
+        List<Violation> listed = result.violations().first();
+        for (int i = 0; i < listed.size(); i++) {
+            appendViolation(body, listed.get(i), i < VIOLATIONS_DRAWN_MAX);
         }
         return HtmlPage.of(
                 String.format(
@@ -59,11 +68,11 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
                 body.toString());
     }
 
-    private static void tile(StringBuilder body, String label, long value) {
+    private static void appendTile(StringBuilder body, String label, long value) {
         body.append(HtmlPage.tile(String.format(Locale.ROOT, "%,d", value), label));
     }
 
-    private void faults(StringBuilder body) {
+    private void appendFaults(StringBuilder body) {
         body.append("<table>\n<tr><th>from</th><th>to</th><th>what</th></tr>\n");
         for (Disturbance each : result.disturbances()) {
             body.append(
@@ -77,7 +86,7 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
         body.append("</table>\n");
     }
 
-    private void availability(StringBuilder body) {
+    private void appendAvailability(StringBuilder body) {
         Availability availability = new Availability().add(result.probes(), result.connectivity());
         body.append("<h2>Availability</h2>\n<p>")
                 .append(HtmlPage.escape(availability.summary()))
@@ -96,7 +105,7 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
         body.append("</ul>\n");
     }
 
-    private void violation(StringBuilder body, Violation violation, boolean isDrawn) {
+    private void appendViolation(StringBuilder body, Violation violation, boolean isDrawn) {
         body.append(
                 String.format(
                         Locale.ROOT,
@@ -115,12 +124,12 @@ record FailurePage(TortureRound.Result result, String command, List<String> memb
             body.append("</ul>\n");
         }
         if (isDrawn) {
-            body.append(drawing(violation));
+            body.append(timelineAround(violation));
         }
     }
 
-    /** A timeline of the seconds around the violation. */
-    private String drawing(Violation violation) {
+    /** Draws the seconds around the violation, with the calls that ended closest to it. */
+    private String timelineAround(Violation violation) {
         Set<Operation> marked = new HashSet<>(violation.operations());
         long end = violation.time() + AFTER_NANOS;
         long begin = Math.max(0, violation.time() - BEFORE_NANOS);

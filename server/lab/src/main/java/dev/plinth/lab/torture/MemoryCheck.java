@@ -9,23 +9,29 @@ import java.util.function.Consumer;
 
 /**
  * Checks during a torture round that a member's memory stays within its limits. It reads from the
- * member's metrics how large the key index, the raft log, the write buffer and the charges of
- * requests are. A metric that the member lacks counts as 0, so etcd always passes. Not thread-safe.
+ * member's metrics how much memory the key index, the raft log and the write buffer take, and how
+ * much its calls have charged to the memory budget. A metric that the member lacks counts as 0, so
+ * etcd always passes. Not thread-safe.
  */
 final class MemoryCheck {
     private static final double MEBIBYTE = 1 << 20;
 
     /**
-     * No flag limits the key index. This is ample, because no traffic has more than 3 MiB of keys.
+     * The limit for the key index, which no flag limits. It is ample, because no kind of traffic
+     * has more than 3 MiB of keys.
      */
     private static final double INDEX_BYTES_MAX = 64 * MEBIBYTE;
 
-    /** Sixteen times the size at which the buffer is written to the file. */
+    /**
+     * The limit for the write buffer: sixteen times the size at which a member flushes it to the
+     * database file.
+     */
     private static final double BUFFERED_BYTES_MAX = 16 * MEBIBYTE;
 
     /**
-     * The parts of the budget overlap: large requests and large responses may each take all of it,
-     * the first bytes of waiting requests two thirds, and what waits for slow clients a quarter.
+     * How many times its memory budget a member may have charged. The parts of the budget overlap:
+     * large requests and large responses may each take all of it, the first bytes of waiting
+     * requests two thirds, and what waits for slow clients a quarter.
      */
     private static final int BUDGETS_CHARGED_MAX = 3;
 
@@ -38,18 +44,24 @@ final class MemoryCheck {
     private final double logBytesMax;
     private final int entryBytesMax;
     private final Consumer<String> onExcess;
+
+    /** For each metric, in how many samples in a row it has exceeded its limit. */
     private final Map<String, Integer> excesses = new HashMap<>();
+
     private final Set<String> reported = new HashSet<>();
     private double lastApplied;
 
     /**
      * Creates the check of one member.
      *
-     * @param clients each may have an entry in the log that is not committed yet
-     * @param onExcess gets a text, once for each limit
+     * @param catchUpMebibytes how much of its log the member keeps in memory for slow followers
+     * @param entryBytesMax the size of the largest log entry of the traffic
+     * @param clients the number of clients, each of which may have an uncommitted entry in the log
+     * @param onExcess gets a message when a limit is exceeded, at most once for each limit
      */
     MemoryCheck(int catchUpMebibytes, int entryBytesMax, int clients, Consumer<String> onExcess) {
-        // The member allows itself an eighth more, and trims in steps.
+        // The factor 1.5 is a margin: the member keeps an eighth more than its flag says, and trims
+        // the log in steps.
         this.logBytesMax = 1.5 * catchUpMebibytes * MEBIBYTE + (double) clients * entryBytesMax;
         this.entryBytesMax = entryBytesMax;
         this.onExcess = onExcess;
@@ -57,7 +69,7 @@ final class MemoryCheck {
 
     /** Takes the next sample: the value of each metric, summed over its labels. */
     void sample(Map<String, Double> metrics) {
-        compare(metrics, "plinth_mvcc_index_memory_bytes", INDEX_BYTES_MAX, 1);
+        checkLimit(metrics, "plinth_mvcc_index_memory_bytes", INDEX_BYTES_MAX, /* inARow= */ 1);
         double applied = value(metrics, "etcd_server_proposals_applied_total");
         if (applied == lastApplied) {
             // A member that applies nothing has no occasion to free anything.
@@ -66,19 +78,19 @@ final class MemoryCheck {
         lastApplied = applied;
         double unapplied =
                 Math.max(0, value(metrics, "etcd_server_proposals_committed_total") - applied);
-        compare(
+        checkLimit(
                 metrics,
                 "plinth_raft_log_memory_bytes",
                 logBytesMax + unapplied * entryBytesMax,
                 SAMPLES_IN_A_ROW);
-        compare(
+        checkLimit(
                 metrics,
                 "plinth_disk_backend_buffered_bytes",
                 BUFFERED_BYTES_MAX,
                 SAMPLES_IN_A_ROW);
         double budget = value(metrics, "plinth_memory_budget_bytes");
         if (budget > 0) {
-            compare(
+            checkLimit(
                     metrics,
                     "plinth_memory_charged_bytes",
                     BUDGETS_CHARGED_MAX * budget,
@@ -90,7 +102,7 @@ final class MemoryCheck {
         return metrics.getOrDefault(name, 0.0);
     }
 
-    private void compare(Map<String, Double> metrics, String name, double limit, int inARow) {
+    private void checkLimit(Map<String, Double> metrics, String name, double limit, int inARow) {
         double held = value(metrics, name);
         if (held <= limit) {
             excesses.remove(name);

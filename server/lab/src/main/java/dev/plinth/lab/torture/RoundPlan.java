@@ -14,13 +14,13 @@ import java.util.random.RandomGenerator;
 
 /**
  * The plan of one round of {@code plinth torture}: its cluster, its traffic and its faults. It
- * depends only on the seed, the number of the round and the choices of the user. A shorter round
- * has the first faults of a longer one.
+ * depends only on the seed, the number of the round and the choices of the user. With the same
+ * seed, a shorter round has the same faults as the beginning of a longer one.
  *
- * @param number 1 for the first
- * @param members all of them, including the replicas
- * @param replicas how many of the last members are replicas
- * @param foreignMembers indexes of the members that run another program
+ * @param number the number of the round, counted from 1
+ * @param members the number of members, including the replicas
+ * @param replicas how many of the members, the last ones, are read replicas without a vote
+ * @param drawForeignMembers indexes of the members that run another program, such as etcd
  * @param smallDisk index of the member whose disk can be filled, or {@link TortureCluster#NONE}
  * @param freezesDisks whether the disks of the other members can be frozen
  * @param isSecure whether clients and peers use TLS
@@ -37,32 +37,51 @@ record RoundPlan(
         boolean freezesDisks,
         long trafficSeed,
         boolean isSecure) {
+    /** Spreads the seeds of consecutive rounds. The value comes from the golden ratio. */
     private static final long SEED_STEP = 0x9E3779B97F4A7C15L;
+
+    /** The share of the faults that hit whichever member leads at their time. */
     private static final double LEADER_SHARE = 0.4;
+
+    /**
+     * The share of the faults after which the next one begins within a second, without waiting for
+     * their end.
+     */
     private static final double QUICK_SHARE = 0.3;
+
+    /** The share of the partitions and resets that affect only one direction. */
     private static final double ONE_WAY_SHARE = 0.3;
+
     private static final double SHORTEST_SECONDS = 0.1;
     private static final double LONGEST_SECONDS = 30;
     private static final double KILL_SECONDS_MAX = 10;
     private static final double WITHOUT_MAJORITY_SECONDS_MAX = 4;
 
-    /** Slow links and hung disks do harm only after a while. */
+    /** The shortest length of slow links and hung disks, which do harm only after a while. */
     private static final double LINGERING_SECONDS_MIN = 2;
 
     private static final double DELAY_SECONDS_MIN = 0.02;
 
     /**
-     * A write at a follower crosses its links four times, and must still meet a deadline of 5 s.
+     * The longest delay of one member's links. A write at a follower crosses them four times, and
+     * must still meet a deadline of 5 s.
      */
     private static final double LINK_DELAY_SECONDS_MAX = 1;
 
-    /** A round trip stays well below the election timeout, so that a leader can be elected. */
+    /**
+     * The longest delay of all links together. A round trip stays well below the election timeout,
+     * so that a leader can be elected.
+     */
     private static final double NETWORK_DELAY_SECONDS_MAX = 0.25;
 
     private static final double BYTES_PER_SECOND_MIN = 32 << 10;
     private static final double BYTES_PER_SECOND_MAX = 2 << 20;
 
-    /** What a plan may contain. */
+    /**
+     * The user's choices of what a plan may contain.
+     *
+     * @param members the numbers of voters that the rounds take in turn
+     */
     record Choices(
             List<Integer> members,
             int replicas,
@@ -82,13 +101,14 @@ record RoundPlan(
         List<TrafficKind> trafficKinds = choices.trafficKinds();
         List<Integer> sizes = choices.members();
         TrafficKind trafficKind = trafficKinds.get(index % trafficKinds.size());
-        // Takes the sizes in turn, and gets to every pair of traffic and size.
+        // Take the sizes in turn, and shift them by one after each pass through the kinds of
+        // traffic, so that every pair of traffic and size occurs.
         int voters =
                 sizes.get(
                         (index % trafficKinds.size() + index / trafficKinds.size()) % sizes.size());
         int members = voters + choices.replicas();
         MemberLimits limits = MemberLimits.draw(random.split());
-        Set<Integer> foreignMembers = foreignMembers(voters, hasForeignMembers, random.split());
+        Set<Integer> foreignMembers = drawForeignMembers(voters, hasForeignMembers, random.split());
         long trafficSeed = random.nextLong();
         List<Fault.Kind> kinds =
                 choices.faults().stream()
@@ -103,7 +123,7 @@ record RoundPlan(
                 trafficKind,
                 limits,
                 foreignMembers,
-                faults(kinds, members, voters, smallDisk, length, random.split()),
+                drawFaults(kinds, members, voters, smallDisk, length, random.split()),
                 kinds.contains(Fault.Kind.FULL_DISK) ? smallDisk : TortureCluster.NONE,
                 kinds.contains(Fault.Kind.HUNG_DISK),
                 trafficSeed,
@@ -114,7 +134,7 @@ record RoundPlan(
      * Chooses the members that run another program: a minority, but at least one if there are
      * several members.
      */
-    private static Set<Integer> foreignMembers(
+    private static Set<Integer> drawForeignMembers(
             int members, boolean isWanted, RandomGenerator random) {
         if (!isWanted || members == 1) {
             return Set.of();
@@ -125,7 +145,7 @@ record RoundPlan(
                 : Set.of(first);
     }
 
-    private static List<Fault> faults(
+    private static List<Fault> drawFaults(
             List<Fault.Kind> kinds,
             int members,
             int voters,
@@ -133,53 +153,57 @@ record RoundPlan(
             Duration length,
             RandomGenerator random) {
         List<Fault> faults = new ArrayList<>();
-        List<Double> ends = new ArrayList<>();
-        double at = 1 + 2 * random.nextDouble();
-        while (!kinds.isEmpty() && at < length.toMillis() / 1e3) {
+        List<Double> endSeconds = new ArrayList<>();
+        double startSeconds = 1 + 2 * random.nextDouble();
+        while (!kinds.isEmpty() && startSeconds < length.toMillis() / 1e3) {
             Fault.Kind kind = kinds.get(random.nextInt(kinds.size()));
-            boolean isLeader = random.nextDouble() < LEADER_SHARE;
+            boolean hitsLeader = random.nextDouble() < LEADER_SHARE;
             int victim = random.nextInt(members);
             if (kind == Fault.Kind.FULL_DISK) {
-                isLeader = false;
+                hitsLeader = false;
                 victim = smallDisk;
             }
             double share = random.nextDouble();
             double longest =
                     switch (kind) {
                         case KILL, TAKE_OVER, KILLED_TAKE_OVER -> KILL_SECONDS_MAX;
-                        // Like the loss of the majority, it stops all writes.
+                        // A flood fills the quota, and so stops all writes like the loss of the
+                        // majority.
                         case FLOOD -> WITHOUT_MAJORITY_SECONDS_MAX;
                         default -> LONGEST_SECONDS;
                     };
             boolean lingers = kind.slowsLinks() || kind == Fault.Kind.HUNG_DISK;
             double seconds =
                     between(lingers ? LINGERING_SECONDS_MIN : SHORTEST_SECONDS, longest, share);
-            double now = at;
-            long others = ends.stream().filter(end -> end > now).count();
-            if (!kind.slowsLinks() && others + 1 > (voters - 1) / 2) {
-                // The cluster loses its majority. Keep that short: it finds few bugs while it
-                // cannot write.
+            double now = startSeconds;
+            long overlapping = endSeconds.stream().filter(end -> end > now).count();
+            if (!kind.slowsLinks() && overlapping + 1 > (voters - 1) / 2) {
+                // With this fault and those that overlap it, the cluster may lose its majority.
+                // Keep that short, because a round finds few bugs while the cluster cannot write.
                 seconds = Math.min(seconds, WITHOUT_MAJORITY_SECONDS_MAX);
             }
             if (!kind.slowsLinks()) {
-                ends.add(at + seconds);
+                endSeconds.add(startSeconds + seconds);
             }
             faults.add(
                     new Fault(
                             kind,
-                            millis(at),
-                            isLeader ? Fault.LEADER : victim,
+                            millis(startSeconds),
+                            hitsLeader ? Fault.LEADER : victim,
                             millis(seconds),
                             direction(kind, random.nextDouble()),
                             kind.slowsLinks() ? slowdown(kind, random) : Slowdown.NONE));
             // Most faults end before the next one starts; some overlap.
             double gap = 4 * random.nextDouble();
-            at += random.nextDouble() < QUICK_SHARE ? gap / 4 : seconds + gap;
+            startSeconds += random.nextDouble() < QUICK_SHARE ? gap / 4 : seconds + gap;
         }
         return faults;
     }
 
-    /** Interpolates on a logarithmic scale, so that small values are as common as large ones. */
+    /**
+     * Interpolates on a logarithmic scale, so that small values are as common as large ones. A
+     * {@code share} of 0 gives {@code least}, and 1 gives {@code most}.
+     */
     private static double between(double least, double most, double share) {
         return least * Math.pow(most / least, share);
     }
@@ -193,6 +217,7 @@ record RoundPlan(
                         between(BYTES_PER_SECOND_MIN, BYTES_PER_SECOND_MAX, random.nextDouble())));
     }
 
+    /** Chooses the direction of a fault from {@code share}, a random number between 0 and 1. */
     private static Fault.Direction direction(Fault.Kind kind, double share) {
         if (share >= ONE_WAY_SHARE) {
             return Fault.Direction.BOTH;

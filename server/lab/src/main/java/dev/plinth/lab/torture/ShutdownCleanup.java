@@ -29,8 +29,8 @@ final class ShutdownCleanup {
     }
 
     /** Sets the folder to delete if the program is stopped; null to keep everything. */
-    synchronized void deleteAtEnd(@Nullable Path now) {
-        folder = now;
+    synchronized void deleteAtEnd(@Nullable Path roundFolder) {
+        folder = roundFolder;
     }
 
     /**
@@ -44,7 +44,10 @@ final class ShutdownCleanup {
         }
     }
 
-    /** Blocks if the program is being stopped, so that the signal determines the exit code. */
+    /**
+     * Blocks for ever if the program is being stopped, so that the signal determines the exit code,
+     * and not the caller.
+     */
     void blockIfEnding() throws InterruptedException {
         boolean ending;
         synchronized (this) {
@@ -56,19 +59,19 @@ final class ShutdownCleanup {
     }
 
     private void end() {
-        Path written;
+        Path toDelete;
         synchronized (this) {
             isEnding = true;
-            written = folder;
+            toDelete = folder;
         }
         try {
             reaper.close();
         } catch (IOException e) {
             console.error("some members may be left: " + e.getMessage());
         }
-        for (int i = 0; written != null && i < TRIES; i++) {
+        for (int i = 0; toDelete != null && i < TRIES; i++) {
             try {
-                Folders.delete(written);
+                Folders.delete(toDelete);
                 break;
             } catch (IOException | UncheckedIOException _) {
                 // The last members are still exiting.

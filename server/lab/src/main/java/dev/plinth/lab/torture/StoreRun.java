@@ -38,27 +38,28 @@ import java.util.function.LongSupplier;
  * {@link #awaitQuiet}, {@link #settle}, {@link #close} and {@link #checkHistory}, in this order.
  */
 final class StoreRun implements AutoCloseable {
-    /** Deadline for half of the clients, which give up early as most programs do. */
+    /** The deadline for half of the clients, which give up early as most programs do. */
     private static final Duration CALL_LIMIT = Duration.ofSeconds(2);
 
     /**
-     * Deadline for the other half, longer than a member's own timeout, so that they get late
-     * responses.
+     * The deadline for the other half of the clients. It is longer than a member's own timeout, so
+     * that they get late responses.
      */
     private static final Duration PATIENT_LIMIT = Duration.ofSeconds(20);
 
     /** How long a member may take to recover on a busy machine. */
     static final Duration QUIET_LIMIT = Duration.ofMinutes(3);
 
-    private static final long AFTER_FAILURE_MILLIS = 20;
+    private static final long PAUSE_AFTER_FAILURE_MILLIS = 20;
 
     /**
      * What the stores of a round have in common.
      *
+     * @param disturbances the faults that have been injected
      * @param clock nanoseconds since the start of the round
      * @param callers counts the clients of all stores, so that no two clients write the same value
      * @param rate steps per second of all clients of a store together; 0 for no limit
-     * @param onBug gets a failure of this program
+     * @param onBug gets an exception that shows a bug in this tool, not in a member
      */
     record Shared(
             MemberLimits limits,
@@ -71,9 +72,9 @@ final class StoreRun implements AutoCloseable {
     /**
      * How many clients a store has.
      *
-     * @param steady those that stay with one member
-     * @param roamers those that change members after each call
-     * @param handovers those that run the {@link HandoverTraffic}
+     * @param steady the clients that stay with one member
+     * @param roamers the clients that change members after each call
+     * @param handovers the clients that run the {@link HandoverTraffic}, which also change members
      */
     record ClientCounts(int steady, int roamers, int handovers) {}
 
@@ -115,9 +116,10 @@ final class StoreRun implements AutoCloseable {
                         violations,
                         shared.disturbances(),
                         clock,
-                        this::caller);
+                        this::newCaller);
         this.traffic = trafficKind.traffic(context);
-        // Leases must hold under any load.
+        // Every kind of traffic has clients with leases beside it, because leases must hold under
+        // any load.
         this.leases = new LeaseTraffic(context, LeaseTraffic.Usage.STEADY);
     }
 
@@ -132,6 +134,8 @@ final class StoreRun implements AutoCloseable {
     /** Starts the watchers and the clients. Returns the number of clients. */
     int start(ClientCounts counts) {
         if (shared.rate() > 0) {
+            // Divide the rate among all clients. Besides those in counts, each member has one
+            // client for leases.
             int roaming = members.size() > 1 ? counts.roamers() + counts.handovers() : 0;
             pauseNanos =
                     TimeUnit.SECONDS.toNanos(counts.steady() + members.size() + roaming)
@@ -157,17 +161,18 @@ final class StoreRun implements AutoCloseable {
     private void startCallers(Traffic traffic, int count) {
         for (int i = 0; i < count; i++) {
             StoreAccess member = members.get(i % members.size());
+            // Each pass through the members alternates between the two deadlines.
             PlinthClient client =
                     connect(member, i / members.size() % 2 == 0 ? CALL_LIMIT : PATIENT_LIMIT);
-            RecordingClient caller = caller(member, client);
-            threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
+            RecordingClient caller = newCaller(member, client);
+            threads.add(Thread.ofVirtual().start(() -> runClient(caller, traffic)));
         }
     }
 
     private void startRoamers(List<EndpointPicker.Endpoint> endpoints, Traffic traffic, int count) {
         for (int i = 0; i < count; i++) {
-            RecordingClient caller = caller(endpoints);
-            threads.add(Thread.ofVirtual().start(() -> call(caller, traffic)));
+            RecordingClient caller = newCaller(endpoints);
+            threads.add(Thread.ofVirtual().start(() -> runClient(caller, traffic)));
         }
     }
 
@@ -178,11 +183,11 @@ final class StoreRun implements AutoCloseable {
         return client;
     }
 
-    private RecordingClient caller(StoreAccess member, PlinthClient client) {
-        return caller(List.of(new EndpointPicker.Endpoint(member.name(), client)));
+    private RecordingClient newCaller(StoreAccess member, PlinthClient client) {
+        return newCaller(List.of(new EndpointPicker.Endpoint(member.name(), client)));
     }
 
-    private synchronized RecordingClient caller(List<EndpointPicker.Endpoint> endpoints) {
+    private synchronized RecordingClient newCaller(List<EndpointPicker.Endpoint> endpoints) {
         RecordingClient caller =
                 new RecordingClient(
                         shared.callers().incrementAndGet(),
@@ -194,13 +199,13 @@ final class StoreRun implements AutoCloseable {
     }
 
     /** The loop of one client: it takes steps of its traffic until the run is stopped. */
-    private void call(RecordingClient caller, Traffic traffic) {
+    private void runClient(RecordingClient caller, Traffic traffic) {
         try {
             while (!stopped.await(
                     pauseNanos == 0 ? 0 : caller.random().nextLong(2 * pauseNanos),
                     TimeUnit.NANOSECONDS)) {
                 if (!traffic.step(caller)) {
-                    Thread.sleep(AFTER_FAILURE_MILLIS);
+                    Thread.sleep(PAUSE_AFTER_FAILURE_MILLIS);
                 }
             }
         } catch (InterruptedException _) {
@@ -214,7 +219,7 @@ final class StoreRun implements AutoCloseable {
         return new MaintenanceTraffic(members, log, defragments, random.split());
     }
 
-    /** The clients make no further call. */
+    /** Tells the clients to stop after their current step. */
     void stop() {
         stopped.countDown();
     }
@@ -237,24 +242,25 @@ final class StoreRun implements AutoCloseable {
     }
 
     /**
-     * Waits until all watchers are up to date, compares the members' data, and runs the traffic's
-     * own checks.
+     * Waits until all watchers have reported the last revision, compares the members' data, and
+     * runs the traffic's own checks.
      *
      * @param leaderMayMove whether the leader can change even without a fault, which can fail one
      *     read
-     * @return whether the change log is complete
+     * @return whether every member has answered, and its watcher has reported all changes
      */
     boolean settle(boolean leaderMayMove) throws InterruptedException {
         StoreAccess first = members.getFirst();
         for (Traffic each : List.of(traffic, leases)) {
-            each.settle(caller(first, first.client()));
+            each.settle(newCaller(first, first.client()));
         }
-        // Read everything once more, through each member.
+        // Read all keys once more, through each member. An empty result means that the call has
+        // failed. If the leader may move, it gets a second try.
         long last = 0;
         for (StoreAccess member : members) {
             PlinthClient client =
                     member.client().with(CallOptions.DEFAULT.withDeadline(QUIET_LIMIT));
-            RecordingClient caller = caller(member, client);
+            RecordingClient caller = newCaller(member, client);
             if (caller.list("").isEmpty() && (!leaderMayMove || caller.list("").isEmpty())) {
                 violations.add(
                         "every member comes back",
@@ -310,8 +316,10 @@ final class StoreRun implements AutoCloseable {
     }
 
     /**
-     * What {@link #checkHistory} has checked, for the report. The last two figures are about writes
-     * that took effect after their timeout: their number, and the longest delay.
+     * The figures that {@link #checkHistory} returns for the report.
+     *
+     * @param lateWrites how many writes took effect after their timeout
+     * @param latestNanos the longest delay of such a write
      */
     record Verdict(List<Operation> operations, long revisions, int lateWrites, long latestNanos) {}
 

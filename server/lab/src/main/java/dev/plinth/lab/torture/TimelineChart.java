@@ -14,15 +14,15 @@ import java.util.Set;
  * row for each client with its calls. Pointing at a bar shows the details.
  */
 final class TimelineChart {
-    /** Start of the bars in percent, to the right of the labels. */
-    private static final double LEFT = 8;
+    /** Where the bars start, to the right of the labels, in percent of the chart's width. */
+    private static final double LEFT_PERCENT = 8;
 
-    /** In percent. Even the shortest call gets a visible bar. */
+    /** The least width of a bar in percent, so that even the shortest call is visible. */
     private static final double WIDTH_MIN = 0.15;
 
-    private static final int ROW = 18;
-    private static final int AXIS = 26;
-    private static final double NANOS = 1e9;
+    private static final int ROW_HEIGHT = 18;
+    private static final int AXIS_HEIGHT = 26;
+    private static final double NANOS_PER_SECOND = 1e9;
 
     private record Bar(int row, long from, long to, String style, String details) {}
 
@@ -32,12 +32,14 @@ final class TimelineChart {
 
     /** Creates an empty timeline. Both times are in nanoseconds since the start of the round. */
     TimelineChart(long begin, long end) {
-        seconds = Axis.linear(begin / NANOS, end / NANOS).onto(LEFT, 99);
+        seconds =
+                Axis.linear(begin / NANOS_PER_SECOND, end / NANOS_PER_SECOND)
+                        .onto(LEFT_PERCENT, /* last= */ 99);
     }
 
+    /** Adds a row for each member, with a bar for each of its faults. */
     TimelineChart members(List<String> names, List<Disturbance> disturbances) {
         for (String name : names) {
-
             for (Disturbance each : disturbances) {
                 if (each.member().equals(name)) {
                     bars.add(
@@ -59,10 +61,9 @@ final class TimelineChart {
                 new ArrayList<>(
                         operations.stream().map(Operation::client).distinct().sorted().toList());
         for (int client : clients) {
-
             for (Operation each : operations) {
                 if (each.client() == client) {
-                    String style = color(each) + (marked.contains(each) ? " marked" : "");
+                    String style = cssClass(each) + (marked.contains(each) ? " marked" : "");
                     bars.add(
                             new Bar(rows.size(), each.begin(), each.end(), style, each.toString()));
                 }
@@ -72,7 +73,7 @@ final class TimelineChart {
         return this;
     }
 
-    private static String color(Operation operation) {
+    private static String cssClass(Operation operation) {
         return switch (operation.outcome()) {
             case DONE -> operation.isWrite() ? "colour0" : "colour2";
             case REFUSED -> "quiet";
@@ -81,21 +82,22 @@ final class TimelineChart {
     }
 
     String svg() {
-        int bottom = rows.size() * ROW;
-        Svg svg = new Svg(bottom + AXIS, "Timeline");
-        seconds.drawAcross(svg, 0, bottom, tick -> LineChart.number(tick) + " s");
+        int bottom = rows.size() * ROW_HEIGHT;
+        Svg svg = new Svg(bottom + AXIS_HEIGHT, "Timeline");
+        seconds.drawAcross(svg, /* top= */ 0, bottom, tick -> LineChart.number(tick) + " s");
         for (int row = 0; row < rows.size(); row++) {
-            svg.label(0, row * ROW + ROW - 5, rows.get(row));
+            svg.label(0, row * ROW_HEIGHT + ROW_HEIGHT - 5, rows.get(row));
         }
         for (Bar bar : bars) {
-            if (bar.to() / NANOS >= seconds.low() && bar.from() / NANOS <= seconds.high()) {
-                double left = seconds.at(bar.from() / NANOS);
-                double width = Math.max(WIDTH_MIN, seconds.at(bar.to() / NANOS) - left);
+            if (bar.to() / NANOS_PER_SECOND >= seconds.low()
+                    && bar.from() / NANOS_PER_SECOND <= seconds.high()) {
+                double left = seconds.at(bar.from() / NANOS_PER_SECOND);
+                double width = Math.max(WIDTH_MIN, seconds.at(bar.to() / NANOS_PER_SECOND) - left);
                 svg.rectangle(
                         left,
-                        bar.row() * ROW + 2,
+                        bar.row() * ROW_HEIGHT + 2,
                         width,
-                        ROW - 4,
+                        ROW_HEIGHT - 4,
                         "fill " + bar.style(),
                         bar.details());
             }

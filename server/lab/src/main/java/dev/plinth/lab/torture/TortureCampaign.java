@@ -30,7 +30,9 @@ final class TortureCampaign {
     /** Time that a round needs besides its traffic, for the cluster to start and to settle. */
     private static final Duration OVERHEAD = Duration.ofSeconds(12);
 
+    /** A round with fewer revisions gets a warning that it shows little. */
     private static final long REVISIONS_MIN = 100;
+
     private static final long FREE_BYTES_MIN = 2L << 30;
 
     private final Settings settings;
@@ -40,17 +42,18 @@ final class TortureCampaign {
     private long withoutResponse;
     private long faults;
     private int rounds;
-    private int broken;
+    private int roundsWithViolations;
 
     /**
-     * What the user asked for.
+     * The settings from the command line.
      *
      * @param firstRound 1, or the number of a round to repeat
      * @param rounds how many to run, however long that takes; 0 to run until the time is up
      * @param roundTime how long clients make calls in each round; zero to divide the duration
-     * @param foreign other programs that run some of the members; may be empty
+     * @param foreign other programs, such as etcd, that run some of the members; may be empty
      * @param keepGoing whether to continue after a broken promise
-     * @param choicesOnCommandLine the flags that led to {@code choices}, each after a space
+     * @param choicesOnCommandLine the flags that led to {@code choices}, each after a space, for
+     *     the command that repeats a round
      */
     record Settings(
             long seed,
@@ -65,6 +68,7 @@ final class TortureCampaign {
             Path folder,
             boolean keepGoing,
             String choicesOnCommandLine) {
+        /** Returns these settings without one kind of fault. */
         Settings without(Fault.Kind kind) {
             Set<Fault.Kind> others = EnumSet.copyOf(choices.faults());
             others.remove(kind);
@@ -106,11 +110,11 @@ final class TortureCampaign {
         do {
             requireSpace();
             Duration length = roundLength(end - System.nanoTime());
-            TortureRound.Result result = round(number, length, reaper);
-            count(result);
-            report(result, length);
+            TortureRound.Result result = runRound(number, length, reaper);
+            addToTotals(result);
+            reportAndCleanUp(result, length);
             if (result.violations().count() > 0) {
-                broken++;
+                roundsWithViolations++;
                 if (!settings.keepGoing()) {
                     break;
                 }
@@ -129,14 +133,20 @@ final class TortureCampaign {
                         calls,
                         withoutResponse,
                         faults,
-                        broken == 0
+                        roundsWithViolations == 0
                                 ? "no promise was broken"
                                 : String.format(
-                                        Locale.ROOT, "promises were broken in %d rounds", broken)));
-        return broken == 0;
+                                        Locale.ROOT,
+                                        "promises were broken in %d rounds",
+                                        roundsWithViolations)));
+        return roundsWithViolations == 0;
     }
 
-    /** Keeps rounds short enough for every kind of traffic to get a turn. */
+    /**
+     * Returns how long clients make calls in the next round. Unless the user has set that time or
+     * the number of rounds, it divides the time that is left, so that every kind of traffic gets a
+     * round.
+     */
     private Duration roundLength(long nanosLeft) {
         if (settings.roundTime().isPositive()) {
             return settings.roundTime();
@@ -154,7 +164,7 @@ final class TortureCampaign {
                 : length.compareTo(ROUND_MAX) > 0 ? ROUND_MAX : length;
     }
 
-    private TortureRound.Result round(int number, Duration length, ProcessReaper reaper)
+    private TortureRound.Result runRound(int number, Duration length, ProcessReaper reaper)
             throws IOException, InterruptedException {
         RoundPlan plan =
                 RoundPlan.draw(
@@ -162,7 +172,7 @@ final class TortureCampaign {
                         number,
                         settings.choices(),
                         length,
-                        !settings.foreign().isEmpty());
+                        /* hasForeignMembers= */ !settings.foreign().isEmpty());
         List<MemberProgram> programs = new ArrayList<>();
         for (int i = 0; i < plan.members(); i++) {
             programs.add(
@@ -216,7 +226,7 @@ final class TortureCampaign {
         }
     }
 
-    private void count(TortureRound.Result result) {
+    private void addToTotals(TortureRound.Result result) {
         rounds++;
         calls += result.operations().size();
         withoutResponse +=
@@ -225,7 +235,11 @@ final class TortureCampaign {
         availability.add(result.probes(), result.connectivity());
     }
 
-    private void report(TortureRound.Result result, Duration length) throws IOException {
+    /**
+     * Prints a round's result. Without a violation, it deletes the round's folder. Otherwise it
+     * writes an HTML report there.
+     */
+    private void reportAndCleanUp(TortureRound.Result result, Duration length) throws IOException {
         Outages.describe(result.probes(), result.connectivity())
                 .forEach(line -> say("          " + line));
         say(

@@ -42,22 +42,27 @@ import org.jspecify.annotations.Nullable;
  * its {@link RoundPlan}, waits until the cluster has recovered, and checks what the clients saw.
  */
 final class TortureRound {
-    /** Enough to have a read in progress through each member at nearly any moment. */
+    /** This many clients keep a read in progress through each member at nearly any moment. */
     private static final int CLIENTS_PER_MEMBER = 8;
 
     private static final int CLIENTS_MIN = 8;
 
-    /** Further clients of the round's traffic, which change members after each call. */
+    /** How many further clients run the round's traffic, and change members after each call. */
     private static final int ROAMERS = 6;
 
+    /** How many clients run the {@code HandoverTraffic}. */
     private static final int HANDOVER_CLIENTS = 4;
 
     /** A keyspace has fewer clients, so that several fit on a small machine. */
     private static final int KEYSPACE_CLIENTS_PER_MEMBER = 2;
 
+    /** How often the memory check reads a member's metrics. */
     private static final long SAMPLE_MILLIS = 500;
 
-    /** Reading the metrics more often would cost more CPU time than a light load does. */
+    /**
+     * How often the memory check reads the metrics with {@code --rate}. Reading more often would
+     * cost more CPU time than such a light load does.
+     */
     private static final long PACED_SAMPLE_MILLIS = 10_000;
 
     private final RoundPlan plan;
@@ -69,7 +74,7 @@ final class TortureRound {
     private final Violations violations = new Violations();
     private final FaultLog disturbances = new FaultLog();
 
-    /** The main store comes first. */
+    /** The runs of all stores. The main store comes first. */
     private final List<StoreRun> stores = new ArrayList<>();
 
     private final List<StoreRun.Verdict> verdicts = new ArrayList<>();
@@ -79,7 +84,7 @@ final class TortureRound {
     private volatile long start = System.nanoTime();
     private volatile boolean isStopping;
 
-    /** A bug in this program, not in a member. */
+    /** An exception that shows a bug in this tool, not in a member; null if there was none. */
     private volatile @Nullable RuntimeException failure;
 
     /**
@@ -101,9 +106,10 @@ final class TortureRound {
             Connectivity connectivity) {}
 
     /**
-     * What the user has turned on.
+     * The optional features that the user has turned on.
      *
-     * @param backupTool the launcher that restores the backup; null for no backup
+     * @param backupTool the path of {@code plinth}, with which the backup is restored; null for no
+     *     backup
      * @param keyspaces null for none
      * @param delayMax the longest delay that {@link LatencyJitter} gives a link between members;
      *     zero to slow down neither links nor disks
@@ -119,7 +125,8 @@ final class TortureRound {
             int rate) {}
 
     /**
-     * The keyspaces that last for a round, and get traffic like the main store.
+     * The settings for the keyspaces that last for the whole round, and get traffic like the main
+     * store.
      *
      * @param trafficKinds each keyspace gets the kind that follows the previous store's in this
      *     list
@@ -167,10 +174,10 @@ final class TortureRound {
                         plan.isSecure(),
                         features.limitsDisks() && programs.size() > 1,
                         reaper,
-                        this::died)) {
+                        this::reportExit)) {
             voters = cluster.voters().stream().map(TortureMember::name).toList();
             if (wanted == null) {
-                var _ = run(cluster, null, List.of());
+                var _ = run(cluster, /* keyspaces= */ null, /* lasting= */ List.of());
             } else {
                 runWithKeyspaces(cluster, wanted);
             }
@@ -191,7 +198,8 @@ final class TortureRound {
         try (KeyspaceRound keyspaces =
                 new KeyspaceRound(
                         wanted.count(), cluster.members(), folder, violations, this::now)) {
-            // Deleting the keyspaces would destroy the evidence of a violation.
+            // The check for leaks deletes the keyspaces, which would destroy the evidence of a
+            // violation.
             if (run(cluster, keyspaces, keyspaces.create()) && violations.count() == 0) {
                 keyspaces.checkLeaks();
             }
@@ -206,6 +214,8 @@ final class TortureRound {
     /**
      * Runs the traffic and the faults, and then all checks. Returns whether the cluster has
      * recovered.
+     *
+     * @param lasting the keyspaces that get traffic for the whole round
      */
     private boolean run(
             TortureCluster cluster, @Nullable KeyspaceRound keyspaces, List<ActiveKeyspace> lasting)
@@ -229,14 +239,15 @@ final class TortureRound {
             watchMemory(
                     cluster,
                     main.traffic(),
-                    main.start(new StoreRun.ClientCounts(clients, ROAMERS, HANDOVER_CLIENTS)));
+                    /* callerCount= */ main.start(
+                            new StoreRun.ClientCounts(clients, ROAMERS, HANDOVER_CLIENTS)));
             if (keyspaces != null) {
                 startKeyspaces(keyspaces, lasting, shared);
             }
             // Starting the clients can take seconds, which must not shift the schedule.
             long begin = now();
             prober.start(begin, begin + length.toNanos());
-            disturb(cluster, lasting, begin);
+            injectFaults(cluster, lasting, begin);
             isStopping = true;
             stores.forEach(StoreRun::stop);
             if (keyspaces != null) {
@@ -250,12 +261,15 @@ final class TortureRound {
         } finally {
             isStopping = true;
             stores.forEach(StoreRun::close);
+            // Close the keyspaces' accesses. Those of the main store belong to the members.
             stores.stream()
                     .skip(1)
                     .forEach(each -> each.context().members().forEach(StoreAccess::close));
         }
         for (StoreRun store : stores) {
-            // Keyspaces refuse writes before the disk is full.
+            // Writes may be refused for lack of space without a fault: in the main store because of
+            // the autopilot's small quota, and in keyspaces because they refuse writes before a
+            // small disk is full.
             verdicts.add(
                     store.checkHistory(
                             store == main
@@ -289,7 +303,9 @@ final class TortureRound {
             var _ =
                     store.start(
                             new StoreRun.ClientCounts(
-                                    KEYSPACE_CLIENTS_PER_MEMBER * accesses.size(), 2, 1));
+                                    KEYSPACE_CLIENTS_PER_MEMBER * accesses.size(),
+                                    /* roamers= */ 2,
+                                    /* handovers= */ 1));
         }
         keyspaces.start(wanted.launcher(), reaper, random.split(), shared.onBug());
     }
@@ -299,12 +315,13 @@ final class TortureRound {
      *
      * @param begin when the schedule starts, on the round's clock
      */
-    private void disturb(TortureCluster cluster, List<ActiveKeyspace> keyspaces, long begin)
+    private void injectFaults(TortureCluster cluster, List<ActiveKeyspace> keyspaces, long begin)
             throws IOException, InterruptedException {
         long end = begin + length.toNanos();
         List<MaintenanceTraffic> maintenance =
                 stores.stream()
-                        .map(each -> each.startMaintenance(!features.hasAutopilot()))
+                        .map(each ->
+                                each.startMaintenance(/* defragments= */ !features.hasAutopilot()))
                         .toList();
         try (LatencyJitter _ = new LatencyJitter(cluster, features.delayMax(), random.split())) {
             FaultRunner faults =
@@ -341,7 +358,7 @@ final class TortureRound {
         }
     }
 
-    private void died(TortureMember member, String log) {
+    private void reportExit(TortureMember member, String log) {
         violations.addAt(now(), "a member does not exit on its own", member + " did: " + log);
     }
 
@@ -379,7 +396,8 @@ final class TortureRound {
     }
 
     /**
-     * Checks the stores once all faults are over. Returns whether their change logs are complete.
+     * Waits until the stores serve again after the faults, and checks them. Returns whether all
+     * have recovered, and their watchers have reported all changes.
      */
     private boolean settle(TortureCluster cluster, @Nullable KeyspaceRound keyspaces)
             throws InterruptedException {
@@ -396,7 +414,8 @@ final class TortureRound {
         }
         boolean isComplete = keyspaces == null || keyspaces.settle();
         for (StoreRun store : stores) {
-            // The members spread the leaders of keyspaces.
+            // Leaders move without a fault if the autopilot is on, and because the members spread
+            // the leaders of keyspaces.
             isComplete &= store.settle(features.hasAutopilot() || keyspaces != null);
         }
         checkReplicas(cluster, main);

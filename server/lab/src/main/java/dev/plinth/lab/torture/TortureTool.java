@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TortureTool {
     /** Exit code if a member broke one of etcd's promises, such as that no write is lost. */
-    private static final int BROKEN = 2;
+    private static final int EXIT_PROMISE_BROKEN = 2;
 
     private static final int COUNT_MAX = 1_000_000;
 
@@ -55,7 +55,7 @@ public final class TortureTool {
     }
 
     private int run(List<String> words) {
-        return new CommandLine(command(), console, false).execute(words);
+        return new CommandLine(command(), console, /* repeatsErrors= */ false).execute(words);
     }
 
     private Command command() {
@@ -141,7 +141,7 @@ public final class TortureTool {
             throw ToolFailure.error("interrupted");
         }
         if (!isGood) {
-            throw ToolFailure.silent(BROKEN);
+            throw ToolFailure.silent(EXIT_PROMISE_BROKEN);
         }
     }
 
@@ -165,7 +165,7 @@ public final class TortureTool {
                         members(flags),
                         replicas(flags, program, peers),
                         trafficKinds(flags),
-                        kinds(flags),
+                        faultKinds(flags),
                         flags.isOn("tls")),
                 features(flags, program, folder),
                 program,
@@ -231,13 +231,15 @@ public final class TortureTool {
     }
 
     /**
-     * Skips the faults whose disks this machine cannot provide, or whose flag the program lacks.
+     * Returns the settings without the faults whose disks this machine cannot provide, or whose
+     * flag the members' program lacks.
      */
     private TortureCampaign.Settings withoutUnsupported(TortureCampaign.Settings settings)
             throws IOException {
         TortureCampaign.Settings supported = settings;
         for (Fault.Kind kind : List.of(Fault.Kind.FULL_DISK, Fault.Kind.HUNG_DISK)) {
-            if (settings.choices().faults().contains(kind) && !hasDisk(kind, settings.folder())) {
+            if (settings.choices().faults().contains(kind)
+                    && !canProvideDisk(kind, settings.folder())) {
                 supported = supported.without(kind);
             }
         }
@@ -251,12 +253,16 @@ public final class TortureTool {
         return supported;
     }
 
-    private boolean hasDisk(Fault.Kind kind, Path folder) throws IOException {
+    /**
+     * Tries to create the disk that a fault needs. If that fails, it prints why the fault is
+     * skipped.
+     */
+    private boolean canProvideDisk(Fault.Kind kind, Path folder) throws IOException {
         boolean isSmall = kind == Fault.Kind.FULL_DISK;
         Path trial = Files.createTempDirectory(folder, "trial-");
         try {
             if (isSmall) {
-                new SmallDisk(trial.resolve("disk"), 0).close();
+                new SmallDisk(trial.resolve("disk"), /* keyspaces= */ 0).close();
             } else {
                 new FreezableDisk(trial.resolve("disk")).close();
             }
@@ -274,7 +280,10 @@ public final class TortureTool {
         }
     }
 
-    /** Repeats the flags that, besides the seed, determine the plan. */
+    /**
+     * Returns the given flags that determine the plan besides the seed, as text for the command
+     * that repeats a round.
+     */
     private static String planFlags(ParsedFlags flags) {
         StringBuilder text = new StringBuilder();
         for (String name : List.of("members", "traffic", "faults", "program", "peer")) {
@@ -337,7 +346,7 @@ public final class TortureTool {
         return trafficKinds;
     }
 
-    private static Set<Fault.Kind> kinds(ParsedFlags flags) throws ToolFailure {
+    private static Set<Fault.Kind> faultKinds(ParsedFlags flags) throws ToolFailure {
         Set<Fault.Kind> kinds = EnumSet.noneOf(Fault.Kind.class);
         for (String word : flags.texts("faults")) {
             if (word.equals("none")) {
@@ -350,9 +359,10 @@ public final class TortureTool {
                             .orElseThrow(
                                     () -> unknown("faults", word, words(Fault.Kind.values()))));
         }
-        keepOnlyWith("autopilot", flags.isOn("autopilot"), Fault.Kind.FLOOD, kinds, flags);
-        keepOnlyWith("backup", flags.isOn("backup"), Fault.Kind.BACKUP_OUTAGE, kinds, flags);
-        keepOnlyWith("keyspaces", flags.number("keyspaces") > 0, Fault.Kind.DAMAGE, kinds, flags);
+        removeFaultUnlessOn("autopilot", flags.isOn("autopilot"), Fault.Kind.FLOOD, kinds, flags);
+        removeFaultUnlessOn("backup", flags.isOn("backup"), Fault.Kind.BACKUP_OUTAGE, kinds, flags);
+        removeFaultUnlessOn(
+                "keyspaces", flags.number("keyspaces") > 0, Fault.Kind.DAMAGE, kinds, flags);
         return kinds;
     }
 
@@ -360,7 +370,7 @@ public final class TortureTool {
      * Removes a fault that needs a flag if that flag is off. Throws if the user has named the
      * fault.
      */
-    private static void keepOnlyWith(
+    private static void removeFaultUnlessOn(
             String flag, boolean isOn, Fault.Kind kind, Set<Fault.Kind> kinds, ParsedFlags flags)
             throws ToolFailure {
         if (!isOn && kinds.remove(kind) && flags.isGiven("faults")) {
@@ -390,6 +400,7 @@ public final class TortureTool {
         return launcher;
     }
 
+    /** Returns the other programs, such as etcd, that {@code --peer} names. */
     private static List<MemberProgram> peers(ParsedFlags flags) throws ToolFailure {
         List<MemberProgram> peers = new ArrayList<>();
         for (String word : flags.texts("peer")) {
@@ -403,6 +414,7 @@ public final class TortureTool {
         return peers;
     }
 
+    /** Runs a program to learn its flags and its version. */
     private static MemberProgram probe(String name, List<String> command) throws ToolFailure {
         try {
             return MemberProgram.of(name, command);

@@ -21,8 +21,8 @@ import java.util.concurrent.Executors;
 
 /**
  * The part of {@code plinth train} that sends what Kubernetes' API servers send, over TLS and to
- * all members: guarded updates of kilobytes, watches with previous values, long lists and
- * compactions.
+ * all members: updates of 4 KiB that compare the revision first, watches with previous values, long
+ * lists and compactions.
  */
 final class ApiServerCalls {
     private static final Bytes PREFIX = Bytes.of("/objects/");
@@ -50,14 +50,15 @@ final class ApiServerCalls {
                 writers.add(CompletableFuture.runAsync(() -> write(kv, writer), threads));
             }
             writers.forEach(CompletableFuture::join);
-            // A single writer has no queue before it, so its writes run other code in a member.
+            // Two more writers, one after the other. A single writer's calls do not queue up, so
+            // they run other code in a member.
             write(kv, WRITERS);
             write(kv, WRITERS + 1);
             for (int i = 0; i < PAGES; i++) {
                 var _ = kv.range(Range.prefix(PREFIX).limit(PAGE_KEYS));
             }
             long revision = kv.range(Range.prefix(PREFIX).keysOnly()).header().revision();
-            var _ = kv.compact(revision, false);
+            var _ = kv.compact(revision, /* physical= */ false);
             var _ = kv.txn(Txn.of(Delete.prefix(PREFIX)));
         }
     }
@@ -69,8 +70,8 @@ final class ApiServerCalls {
             for (int update = 0; update < UPDATES_PER_KEY; update++) {
                 revision = update(kv, key, revision).header().revision();
             }
-            // A guard that fails, as after a conflict.
-            var _ = update(kv, key, 0);
+            // This comparison fails, as after a conflict.
+            var _ = update(kv, key, /* revision= */ 0);
             var _ = kv.get(key);
         }
     }

@@ -36,8 +36,8 @@ final class TrainingLoad {
     /**
      * Runs every kind of load against each member, and ends the process.
      *
-     * @param arguments the files of a certificate and its key, and for each cluster an endpoint
-     *     without TLS, and all those with TLS, separated by commas
+     * @param arguments the file of a certificate and the file of its key. Two arguments follow for
+     *     each cluster: one endpoint without TLS, and all endpoints with TLS, separated by commas
      */
     public static void main(String[] arguments) throws IOException, InterruptedException {
         Path certificate = Path.of(arguments[0]);
@@ -47,16 +47,17 @@ final class TrainingLoad {
             load(arguments[i]);
             ApiServerCalls.run(arguments[i + 1].split(",", -1), tls);
         }
-        // Last and briefly, so that the profiles remain those of a cluster without keyspaces.
+        // Keyspaces are trained last and briefly, so that the profiles remain those of a cluster
+        // without keyspaces.
         int last = arguments.length - 2;
         TrainingKeyspaces.run(arguments[last], arguments[last + 1].split(",", -1), tls);
         System.exit(0);
     }
 
     private static void load(String endpoint) throws IOException, InterruptedException {
-        Workload.Requests requests = Workload.Requests.of(KEYS, 256);
+        Workload.Requests requests = Workload.Requests.of(KEYS, /* valueBytes= */ 256);
         ManagedChannel channel = NettyChannelBuilder.forTarget(endpoint).usePlaintext().build();
-        // Most clients set a deadline, and the cheap ones below do not.
+        // Make some puts with a deadline, because most clients set one and ClosedLoop does not.
         for (int i = 0; i < PUTS / 40; i++) {
             var _ =
                     KVGrpc.newBlockingStub(channel)
@@ -65,20 +66,26 @@ final class TrainingLoad {
                             .put(requests.put(i));
         }
         channel.shutdownNow();
-        try (ClosedLoop loop = new ClosedLoop(endpoint, 8)) {
-            loop.run(Workload.PUT, requests, 64, PUTS);
-            loop.run(Workload.GET, requests, 16, READS);
-            loop.run(Workload.GET_SERIALIZABLE, requests, 16, READS);
-            loop.run(Workload.RANGE_100, requests, 8, READS / 20);
-            loop.run(Workload.TXN, requests, 32, READS);
-            loop.run(Workload.TXN_10, requests, 4, READS / 20);
+        try (ClosedLoop loop = new ClosedLoop(endpoint, /* connections= */ 8)) {
+            loop.run(Workload.PUT, requests, /* clients= */ 64, PUTS);
+            loop.run(Workload.GET, requests, /* clients= */ 16, READS);
+            loop.run(Workload.GET_SERIALIZABLE, requests, /* clients= */ 16, READS);
+            loop.run(Workload.RANGE_100, requests, /* clients= */ 8, READS / 20);
+            loop.run(Workload.TXN, requests, /* clients= */ 32, READS);
+            loop.run(Workload.TXN_10, requests, /* clients= */ 4, READS / 20);
         }
         loadGateway(endpoint, requests);
-        try (WatchFanOut watchers = new WatchFanOut(endpoint, requests.key(0), 100, 10, 2)) {
-            watchers.run(100, requests.value(), 100);
+        try (WatchFanOut watchers =
+                new WatchFanOut(
+                        endpoint,
+                        requests.key(0),
+                        /* watchers= */ 100,
+                        /* streams= */ 10,
+                        /* connections= */ 2)) {
+            watchers.run(/* count= */ 100, requests.value(), /* watchers= */ 100);
         }
         for (int i = 0; i < SESSIONS; i++) {
-            var _ = FirstRequests.of(endpoint, 0);
+            var _ = FirstRequests.of(endpoint, /* startMillis= */ 0);
         }
     }
 
@@ -88,10 +95,13 @@ final class TrainingLoad {
      */
     private static void loadGateway(String endpoint, Workload.Requests requests)
             throws IOException, InterruptedException {
-        Workload.Requests large = Workload.Requests.of(1, JSON_LARGE_BYTES);
-        new JsonLoop(endpoint, "/v3/kv/put", large::put).run(1, JSON_CALLS / 30);
+        Workload.Requests large = Workload.Requests.of(/* keySpace= */ 1, JSON_LARGE_BYTES);
+        new JsonLoop(endpoint, "/v3/kv/put", large::put).run(/* clients= */ 1, JSON_CALLS / 30);
         new JsonLoop(endpoint, "/v3/kv/put", requests::put).run(JSON_CLIENTS, JSON_CALLS);
-        new JsonLoop(endpoint, "/v3/kv/range", number -> requests.get(number, false))
+        new JsonLoop(
+                        endpoint,
+                        "/v3/kv/range",
+                        number -> requests.get(number, /* serializable= */ false))
                 .run(JSON_CLIENTS, JSON_CALLS);
     }
 }

@@ -1,4 +1,6 @@
-/** The load under which {@code plinth train} records what a member needs. */
+/**
+ * The load under which {@code plinth train} records the classes and profiles that a member needs.
+ */
 @NullMarked
 package dev.plinth.lab.training;
 

@@ -11,6 +11,7 @@ enum Action {
     LIST_PREFIXES,
     MOVE_LEADER;
 
+    /** The name in the log and in metric labels, such as {@code lift-nospace}. */
     String word() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }

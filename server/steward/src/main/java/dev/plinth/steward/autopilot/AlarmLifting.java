@@ -25,14 +25,14 @@ final class AlarmLifting implements MaintenanceTask {
     private static final int PAUSE_INTERVALS = 10;
 
     private final AutopilotInterval interval;
-    private final String quota;
+    private final String quotaSetting;
     private long notBefore;
 
     /**
-     * @param quota what an operator raises to get more room
+     * @param quotaSetting how messages name the setting that an operator raises to get more room
      */
-    AlarmLifting(AutopilotInterval interval, String quota) {
-        this.quota = quota;
+    AlarmLifting(AutopilotInterval interval, String quotaSetting) {
+        this.quotaSetting = quotaSetting;
         this.interval = interval;
     }
 
@@ -55,15 +55,17 @@ final class AlarmLifting implements MaintenanceTask {
         if (obstacle != null) {
             return new Blocked(obstacle);
         }
-        List<Long> lifted =
+        List<Long> liftableIds =
                 here.alarmed(AlarmType.NOSPACE).stream()
                         .filter(id ->
                                 id == here.selfId()
                                         || survey.pilots().anyMatch(pilot -> pilot.memberId() == id)
                                         || isSilentLearner(id, survey)
+                                        // The alarm of a member that has been removed is lifted
+                                        // too.
                                         || (id != 0 && here.member(id) == null))
                         .toList();
-        if (lifted.isEmpty()) {
+        if (liftableIds.isEmpty()) {
             long id = here.alarmed(AlarmType.NOSPACE).getFirst();
             return new Blocked(
                     (id == 0
@@ -72,7 +74,9 @@ final class AlarmLifting implements MaintenanceTask {
                             + "; if there is room, run plinth ctl alarm disarm");
         }
         return new Act(
-                Action.LIFT_NOSPACE, "the databases have room again", new Step.LiftNoSpace(lifted));
+                Action.LIFT_NOSPACE,
+                "the databases have room again",
+                new Step.LiftNoSpace(liftableIds));
     }
 
     private static boolean isSilentLearner(long id, Survey survey) {
@@ -89,7 +93,7 @@ final class AlarmLifting implements MaintenanceTask {
                             + " compact, or raise %s",
                     space.percentOfQuota(space.fileBytes()),
                     DatabaseSpace.ROOM_PERCENT,
-                    quota);
+                    quotaSetting);
         }
         if (!survey.hasQuorum()) {
             return Safety.NO_QUORUM;

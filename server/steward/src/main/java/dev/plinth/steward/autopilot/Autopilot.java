@@ -25,8 +25,13 @@ public final class Autopilot implements Reconciler {
     /** How long to wait after a survey that has led to nothing. */
     private static final int RETRY_INTERVALS = 2;
 
+    /** How long all other voters must have been connected before the autopilot acts. */
     private static final int STEADY_INTERVALS = 5;
+
+    /** The setting for the main store's quota, as it follows the word "raise" in messages. */
     private static final String MAIN_QUOTA = "--quota-backend-bytes";
+
+    /** The setting for a keyspace's quota, as it follows the word "raise" in messages. */
     private static final String KEYSPACE_QUOTA = "the quota with plinth ctl keyspace update";
 
     private record Choice(MaintenanceTask task, MaintenanceTask.Act act) {}
@@ -36,13 +41,15 @@ public final class Autopilot implements Reconciler {
     private final AutopilotLog autopilotLog;
     private final DiskSpeed disk = new DiskSpeed();
 
-    /** The most urgent comes first. */
+    /** The tasks, with the most urgent one first. */
     private final List<MaintenanceTask> tasks = new ArrayList<>();
 
     /** The tasks that the next survey is for. */
     private final Set<MaintenanceTask> due = new HashSet<>();
 
+    /** The task and the step that {@link #decide} has last chosen; null if it chose none. */
     private @Nullable Choice choice;
+
     private boolean isActing;
     private long observeAt;
     private long surveyAt;
@@ -65,7 +72,7 @@ public final class Autopilot implements Reconciler {
         if (wantsVote) {
             tasks.add(new Promotion(interval));
         }
-        tasks.add(new QuotaWarning(interval, autopilotLog::closeToQuota));
+        tasks.add(new QuotaWarning(interval, autopilotLog::warnCloseToQuota));
         tasks.add(new LeaderPlacement(interval, priority, disk::typicalNanos));
     }
 
@@ -75,7 +82,7 @@ public final class Autopilot implements Reconciler {
         this.autopilotLog = new AutopilotLog(metrics, log, KEYSPACE_QUOTA);
         tasks.add(new Defragmenting(interval));
         tasks.add(new AlarmLifting(interval, KEYSPACE_QUOTA));
-        tasks.add(new QuotaWarning(interval, autopilotLog::closeToQuota));
+        tasks.add(new QuotaWarning(interval, autopilotLog::warnCloseToQuota));
     }
 
     /**
@@ -86,7 +93,7 @@ public final class Autopilot implements Reconciler {
         return new Autopilot(interval, metrics, log);
     }
 
-    /** Counts the repair from which this member has started. */
+    /** Counts a repair in the metrics. Call this if the member has started as the result of one. */
     public void repaired() {
         autopilotLog.repaired();
     }
@@ -126,6 +133,7 @@ public final class Autopilot implements Reconciler {
         String trouble = new Safety(survey).trouble(interval.times(STEADY_INTERVALS));
         choice = null;
         for (MaintenanceTask task : tasks.stream().filter(due::contains).toList()) {
+            // A task that cannot act is only logged. The first one that can act gets the step.
             switch (task.plan(survey.here(), survey, now)) {
                 case null -> autopilotLog.release(task.action());
                 case MaintenanceTask.Blocked(String reason) when reason.equals(trouble) ->

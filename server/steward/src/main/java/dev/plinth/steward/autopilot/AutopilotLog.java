@@ -12,15 +12,18 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/** Logs and counts what the autopilot does. One thread. */
+/**
+ * Logs and counts what the autopilot does, and keeps the notes about it for the member's report.
+ * One thread.
+ */
 final class AutopilotLog {
     private static final String HOLDS_BACK = "autopilot holds back";
 
-    /** The notes are part of a report, whose size is limited. */
+    /** Longer notes are cut, because they are part of a report, whose size is limited. */
     private static final int NOTE_LENGTH_MAX = 200;
 
     private final Log log;
-    private final String quota;
+    private final String quotaSetting;
     private final Labeled<Counter> actions;
     private final Labeled<Counter> failures;
     private final Counter warnings;
@@ -30,18 +33,20 @@ final class AutopilotLog {
 
     private record Held(String reason, boolean isUnhealthy) {}
 
-    /** A reason is only logged when it changes. */
+    /**
+     * Why each action is held back. This is kept so that a reason is only logged when it changes.
+     */
     private final Map<Action, Held> held = new EnumMap<>(Action.class);
 
     private boolean isPaused;
-    private String latest = "";
+    private String latestActionNote = "";
     private volatile List<String> notes = List.of();
 
     /**
-     * @param quota what an operator raises to get more room
+     * @param quotaSetting how messages name the setting that an operator raises to get more room
      */
-    AutopilotLog(Metrics metrics, Log log, String quota) {
-        this.quota = quota;
+    AutopilotLog(Metrics metrics, Log log, String quotaSetting) {
+        this.quotaSetting = quotaSetting;
         this.log = log;
         actions =
                 metrics.counters(
@@ -69,7 +74,8 @@ final class AutopilotLog {
                         "1 if an action is due and the autopilot holds it back, for any reason.",
                         "action");
         for (Action action : Action.values()) {
-            // A rate needs the series before its first event.
+            // Create each series now, because Prometheus' rate() misses the first event of a new
+            // series.
             var _ = actions.with(action.word());
             var _ = failures.with(action.word());
             var _ = heldBack.with(action.word());
@@ -90,7 +96,7 @@ final class AutopilotLog {
             "action", act.action().word(), "result", result, "took", GoDuration.format(nanos)
         };
         if (act.action() == Action.LIST_PREFIXES) {
-            // Whoever sees the warning must also see this.
+            // The list explains the warning about the quota, so it is logged at the same level.
             log.warn("autopilot has acted", fields);
         } else {
             log.info("autopilot has acted", fields);
@@ -104,7 +110,8 @@ final class AutopilotLog {
     }
 
     /**
-     * Counts the repair from which the member has started. The repair has logged its own reason.
+     * Counts the repair that has led to this start. It is not logged here, because the repair has
+     * done that.
      */
     void repaired() {
         actions.with(Action.REPAIR.word()).increment();
@@ -112,7 +119,7 @@ final class AutopilotLog {
 
     /** Notes that an action is due, but the cluster is not healthy. */
     void waits(Action action, String trouble) {
-        if (hold(action, new Held(trouble, true))) {
+        if (hold(action, new Held(trouble, /* isUnhealthy= */ true))) {
             log.warn(
                     "autopilot waits for a healthy cluster",
                     "action",
@@ -124,14 +131,14 @@ final class AutopilotLog {
 
     /** Notes that one of an action's own rules forbids it. */
     void holdsBack(Action action, String reason) {
-        if (hold(action, new Held(reason, false))) {
+        if (hold(action, new Held(reason, /* isUnhealthy= */ false))) {
             log.warn(HOLDS_BACK, "action", action.word(), "reason", reason);
         }
     }
 
     /** Notes that an action waits for a reason that is no cause for concern. */
     void defers(Action action, String reason) {
-        if (hold(action, new Held(reason, false))) {
+        if (hold(action, new Held(reason, /* isUnhealthy= */ false))) {
             log.info(HOLDS_BACK, "action", action.word(), "reason", reason);
         }
     }
@@ -139,7 +146,7 @@ final class AutopilotLog {
     /** Notes that an action no longer waits, because it begins or is no longer due. */
     void release(Action action) {
         if (held.remove(action) != null) {
-            publish();
+            updateGaugesAndNotes();
         }
     }
 
@@ -147,7 +154,7 @@ final class AutopilotLog {
     private boolean hold(Action action, Held why) {
         boolean isNew = !why.equals(held.put(action, why));
         if (isNew) {
-            publish();
+            updateGaugesAndNotes();
         }
         return isNew;
     }
@@ -166,11 +173,11 @@ final class AutopilotLog {
     }
 
     private void setLatest(String note) {
-        latest = note;
-        publish();
+        latestActionNote = note;
+        updateGaugesAndNotes();
     }
 
-    private void publish() {
+    private void updateGaugesAndNotes() {
         waiting.set(held.values().stream().anyMatch(Held::isUnhealthy) ? 1 : 0);
         List<String> all = new ArrayList<>();
         for (Action action : Action.values()) {
@@ -180,8 +187,8 @@ final class AutopilotLog {
                 all.add(AutopilotStatus.HOLDS_BACK + action.word() + ": " + why.reason());
             }
         }
-        if (!latest.isEmpty()) {
-            all.add(latest);
+        if (!latestActionNote.isEmpty()) {
+            all.add(latestActionNote);
         }
         notes =
                 all.stream()
@@ -189,13 +196,14 @@ final class AutopilotLog {
                         .toList();
     }
 
-    void closeToQuota(String reason) {
+    void warnCloseToQuota(String reason) {
         warnings.increment();
         log.warn(
                 "the database is close to its quota",
                 "reason",
                 reason,
                 "remedy",
-                "delete keys or compact the history (plinth ctl du shows both), or raise " + quota);
+                "delete keys or compact the history (plinth ctl du shows both), or raise "
+                        + quotaSetting);
     }
 }

@@ -15,16 +15,17 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects the state of all autopilots, also at a member that has none itself. It needs no quorum.
- * Any thread.
+ * Collects the state of all members' autopilots, even if this member runs no autopilot. It needs no
+ * quorum. Any thread.
  *
  * @param own this member's report
  */
-public record AutopilotOverview(Supplier<LocalState> situation, Supplier<Report> own, Peers peers) {
+public record AutopilotOverview(
+        Supplier<LocalState> localState, Supplier<Report> own, Peers peers) {
 
-    /** Asks all members. */
+    /** Asks all members for their reports, and completes with their states, sorted by name. */
     public CompletionStage<List<AutopilotStatus.Member>> members() {
-        LocalState here = situation.get();
+        LocalState here = localState.get();
         return Reports.ask(peers, here.otherUrls())
                 .thenApply(reports ->
                         here.members().stream()
@@ -40,7 +41,7 @@ public record AutopilotOverview(Supplier<LocalState> situation, Supplier<Report>
 
     private static AutopilotStatus.Member describe(ClusterMember member, @Nullable Report report) {
         String id = MemberIds.text(member.id());
-        AutopilotStatus.State state =
+        AutopilotStatus.State stateWithoutReport =
                 report instanceof Report.Foreign
                         ? AutopilotStatus.State.OFF
                         : AutopilotStatus.State.UNREACHABLE;
@@ -57,6 +58,6 @@ public record AutopilotOverview(Supplier<LocalState> situation, Supplier<Report>
                     pilot == null ? AutopilotStatus.State.OFF : pilot.state(),
                     notes);
         }
-        return new AutopilotStatus.Member(id, member.name(), state, List.of());
+        return new AutopilotStatus.Member(id, member.name(), stateWithoutReport, List.of());
     }
 }

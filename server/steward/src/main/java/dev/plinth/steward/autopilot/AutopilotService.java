@@ -15,7 +15,10 @@ import dev.plinth.server.state.result.ResponseBody;
 import dev.plinth.steward.survey.AutopilotStatus;
 import java.time.Instant;
 
-/** Shows, pauses and resumes the autopilots. */
+/**
+ * Serves the calls that show, pause and resume the cluster's autopilots. A pause or resumption goes
+ * through the log as a special alarm request, so that every member applies it.
+ */
 public final class AutopilotService {
 
     private final ServiceContext context;
@@ -31,7 +34,7 @@ public final class AutopilotService {
     /** Serves the calls of {@code ctl autopilot} at this member. */
     public static void attach(RunningMember member, AutopilotOverview overview) {
         AutopilotService service = new AutopilotService(member.services(), overview);
-        member.serve(InsightCalls.AUTOPILOT_STATUS, (_, call) -> service.respond(call));
+        member.serve(InsightCalls.AUTOPILOT_STATUS, (_, call) -> service.respondWithStatus(call));
         member.serve(InsightCalls.AUTOPILOT_PAUSE, (_, call) -> service.pause(call));
         member.serve(
                 InsightCalls.AUTOPILOT_RESUME,
@@ -50,15 +53,17 @@ public final class AutopilotService {
                         change,
                         refusal -> {
                             if (refusal == null) {
-                                // The apply loop must go on.
-                                context.threads().background().execute(() -> respond(call));
+                                // This callback runs on the apply loop, which must not be held up.
+                                context.threads()
+                                        .background()
+                                        .execute(() -> respondWithStatus(call));
                             } else {
                                 call.refuse(refusal);
                             }
                         });
     }
 
-    private void respond(UnaryCall call) {
+    private void respondWithStatus(UnaryCall call) {
         Instant since = state.alarms().autopilotPausedSince();
         var _ =
                 overview.members()

@@ -17,13 +17,23 @@ import org.jspecify.annotations.Nullable;
  * <p>Pages that a compaction has left half empty count as used, and only an attempt shows what
  * merging them gives. So after a compaction, a file that is close to the quota is defragmented as a
  * <em>trial</em>.
+ *
+ * <p>A file is <em>sparse</em> if a defragmentation would free at least a third of it and 64 MiB.
+ * It is <em>tight</em> if it takes most of the quota, and <em>full</em> if it has no room while a
+ * NOSPACE alarm is active. Times count in autopilot intervals.
  */
 final class Defragmenting implements MaintenanceTask {
     private static final long NEVER = Long.MAX_VALUE;
     private static final long SPARSE_BYTES_MIN = 64 << 20;
+
+    /** How long a file must have been sparse before it is defragmented. */
     private static final int SPARSE_INTERVALS = 600;
+
     private static final int TIGHT_PERCENT = 80;
+
+    /** A tight file is defragmented at once if that frees this share of the quota. */
     private static final int TIGHT_GAIN_PERCENT = 10;
+
     private static final int PAUSE_INTERVALS = 5;
     private static final int PAUSE_INTERVALS_MAX = 120;
     private static final int TRIAL_INTERVALS = 3600;
@@ -31,13 +41,16 @@ final class Defragmenting implements MaintenanceTask {
     private final AutopilotInterval interval;
     private long sparseSince = NEVER;
     private long notBefore;
-    private long usedAfterLast;
+    private long usedBytesAfterLastAttempt;
     private long pauseIntervals = PAUSE_INTERVALS;
 
-    /** The last compaction that had finished when the last attempt began. */
+    /** The revision of the last compaction that had finished when the last attempt began. */
     private long triedCompaction;
 
+    /** The earliest time for a trial on a full file after a new compaction. */
     private long fullTrialAt;
+
+    /** The earliest time for any other trial. */
     private long routineTrialAt;
 
     Defragmenting(AutopilotInterval interval) {
@@ -52,9 +65,9 @@ final class Defragmenting implements MaintenanceTask {
     @Override
     public boolean observe(LocalState here, long now) {
         sparseSince = isSparse(here.space()) ? Math.min(sparseSince, now) : NEVER;
-        if (here.space().usedBytes() < usedAfterLast / 2) {
+        if (here.space().usedBytes() < usedBytesAfterLastAttempt / 2) {
             // Much was deleted, so earlier attempts say nothing about the next one.
-            usedAfterLast = 0;
+            usedBytesAfterLastAttempt = 0;
             pauseIntervals = PAUSE_INTERVALS;
             notBefore = now;
         }
@@ -63,13 +76,13 @@ final class Defragmenting implements MaintenanceTask {
 
     private boolean isWorthATrial(LocalState here, long now) {
         DatabaseSpace space = here.space();
-        boolean isNew = here.compactedRevision() > triedCompaction;
+        boolean hasNewCompaction = here.compactedRevision() > triedCompaction;
         if (!space.hasRoom() && !here.alarmed(AlarmType.NOSPACE).isEmpty()) {
-            return isNew
+            return hasNewCompaction
                     ? now >= fullTrialAt
                     : here.compactedRevision() > 0 && now >= routineTrialAt;
         }
-        return isNew
+        return hasNewCompaction
                 && now >= routineTrialAt
                 && space.percentOfQuota(space.fileBytes()) >= TIGHT_PERCENT;
     }
@@ -145,6 +158,6 @@ final class Defragmenting implements MaintenanceTask {
         routineTrialAt = now + interval.times(TRIAL_INTERVALS);
         triedCompaction = hasSucceeded ? triedCompaction : 0;
         sparseSince = NEVER;
-        usedAfterLast = here.space().usedBytes();
+        usedBytesAfterLastAttempt = here.space().usedBytes();
     }
 }

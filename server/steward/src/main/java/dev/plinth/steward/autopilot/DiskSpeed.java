@@ -3,16 +3,17 @@ package dev.plinth.steward.autopilot;
 import java.util.Arrays;
 
 /**
- * How long a sync of this member's log typically takes: the median of the averages of the last 60
- * intervals that had any. So a stall of some seconds does not count, and an idle member remembers
- * what it last saw. One thread samples; any thread reads.
+ * Measures how long a sync of this member's log typically takes. Each sample is the average
+ * duration of the syncs in one autopilot interval, and the result is the median of the last 60
+ * samples. An interval without syncs gives no sample. So a stall of some seconds does not count,
+ * and an idle member remembers what it last saw. One thread samples; any thread reads.
  */
 final class DiskSpeed {
     private static final int SAMPLES = 60;
     private static final int SAMPLES_MIN = 20;
 
     private final long[] averages = new long[SAMPLES];
-    private long taken;
+    private long sampleCount;
     private long lastSyncs;
     private long lastNanos;
     private volatile long typicalNanos;
@@ -22,12 +23,12 @@ final class DiskSpeed {
         if (syncs == lastSyncs) {
             return;
         }
-        averages[(int) (taken++ % SAMPLES)] =
+        averages[(int) (sampleCount++ % SAMPLES)] =
                 Math.max(1, (syncsNanos - lastNanos) / (syncs - lastSyncs));
         lastSyncs = syncs;
         lastNanos = syncsNanos;
-        if (taken >= SAMPLES_MIN) {
-            long[] sorted = Arrays.copyOf(averages, (int) Math.min(taken, SAMPLES));
+        if (sampleCount >= SAMPLES_MIN) {
+            long[] sorted = Arrays.copyOf(averages, (int) Math.min(sampleCount, SAMPLES));
             Arrays.sort(sorted);
             typicalNanos = sorted[sorted.length / 2];
         }

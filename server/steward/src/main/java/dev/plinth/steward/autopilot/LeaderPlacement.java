@@ -17,28 +17,48 @@ import org.jspecify.annotations.Nullable;
 /**
  * Lets the leader hand over to a voter with a higher priority or a much faster disk.
  *
- * <p>Three rules prevent flapping. A leader stays for a while before it looks for another. The
- * limit at which a slow disk costs a member its leadership is twice the limit at which a member is
- * not chosen as the successor. And a member that has lost the leadership, for whatever reason,
- * waits before it gets it back, twice as long each time. Every member keeps that count about all
- * others, so the count survives a restart of the member that it is about.
+ * <p>Three rules prevent flapping. A leader stays for a while before it looks for another. A member
+ * with a somewhat slow disk is not chosen as the successor, but the disk of a leader must be twice
+ * as slow as that before it hands over. And a member that has lost the leadership, for whatever
+ * reason, waits before it gets it back, twice as long each time. Every member keeps that count
+ * about all others, so the count survives a restart of the member that it is about.
  */
 final class LeaderPlacement implements MaintenanceTask {
+    /** How long a new leader stays, and how long its successor must have been connected. */
     private static final int STEADY_INTERVALS = 60;
+
+    /** The time between two searches for a better leader. */
     private static final int LOOK_INTERVALS = 10;
+
+    /** How long a member cannot be the successor after its first loss of the leadership. */
     private static final int BACKOFF_INTERVALS = 120;
+
     private static final int BACKOFF_DOUBLINGS_MAX = 6;
+
+    /** After this time, a loss of the leadership no longer doubles the next backoff. */
     private static final int FORGET_INTERVALS = 86_400;
 
+    /**
+     * A leader's disk is slow if a sync takes this long, and {@link #SLOW_FACTOR} times as long as
+     * at another voter.
+     */
     private static final long SLOW_NANOS = 20_000_000;
+
     private static final int SLOW_FACTOR = 4;
+
+    /**
+     * A voter is not chosen if its sync takes this long, and {@link #DOUBTFUL_FACTOR} times as long
+     * as at the fastest voter.
+     */
     private static final long DOUBTFUL_NANOS = SLOW_NANOS / 2;
+
     private static final int DOUBTFUL_FACTOR = SLOW_FACTOR / 2;
 
     private static final Comparator<Report.Pilot> WORST_FIRST =
             Comparator.comparingLong(Report.Pilot::priority)
                     .thenComparing(Report.Pilot::syncNanos, Comparator.reverseOrder());
 
+    /** A member's latest loss of the leadership, and how often its backoff has doubled. */
     private record Loss(long at, int doublings) {}
 
     private final AutopilotInterval interval;
@@ -67,7 +87,7 @@ final class LeaderPlacement implements MaintenanceTask {
     public boolean observe(LocalState here, long now) {
         if (here.leaderId() != 0 && here.leaderId() != leaderId) {
             if (leaderId != 0) {
-                lost(leaderId, now);
+                recordLoss(leaderId, now);
             }
             leaderId = here.leaderId();
             notBefore = now + interval.times(STEADY_INTERVALS);
@@ -79,7 +99,7 @@ final class LeaderPlacement implements MaintenanceTask {
         return true;
     }
 
-    private void lost(long id, long now) {
+    private void recordLoss(long id, long now) {
         losses.values().removeIf(loss -> now - loss.at() >= interval.times(FORGET_INTERVALS));
         Loss last = losses.get(id);
         int doublings = last == null ? 0 : Math.min(last.doublings() + 1, BACKOFF_DOUBLINGS_MAX);
@@ -103,7 +123,7 @@ final class LeaderPlacement implements MaintenanceTask {
                         .filter(each -> each.priority() > priority || isMuchFaster(each, ownNanos))
                         .sorted(WORST_FIRST.reversed())
                         .toList();
-        Blocked hold = null;
+        Blocked firstObstacle = null;
         for (Report.Pilot each : better) {
             String name = here.name(each.memberId());
             String flaw = flaw(each, here, fastest, now);
@@ -113,11 +133,12 @@ final class LeaderPlacement implements MaintenanceTask {
             if (flaw == null) {
                 return handOver(each, here, ownNanos);
             }
-            if (hold == null) {
-                hold = new Blocked("member " + name + " would be the better leader, but " + flaw);
+            if (firstObstacle == null) {
+                firstObstacle =
+                        new Blocked("member " + name + " would be the better leader, but " + flaw);
             }
         }
-        return hold;
+        return firstObstacle;
     }
 
     /** Why a voter must not lead now; null if it may. */

@@ -15,12 +15,12 @@ interface MaintenanceTask {
     /**
      * There is something to do, but the maintenance task's own rules forbid it.
      *
-     * @param reason for people. It is logged whenever it changes
+     * @param reason text for the operator. It is logged whenever it changes
      */
     record Blocked(String reason) implements Plan {}
 
     /**
-     * Something to do.
+     * There is something to do, and this is the step for it.
      *
      * @param reason for the log
      */
@@ -34,10 +34,17 @@ interface MaintenanceTask {
      */
     boolean observe(LocalState here, long now);
 
-    /** What to do if the cluster allows it; null for nothing. Changes nothing. */
+    /**
+     * Returns what the task wants to do if the cluster allows it; null if there is nothing to do.
+     * This method has no side effects.
+     */
     @Nullable Plan plan(LocalState here, Survey survey, long now);
 
-    /** Whether the last plan still stands although {@link #observe} has returned false. */
+    /**
+     * Whether the last plan still stands although {@link #observe} has returned false. By default
+     * it does not. {@code LeaderPlacement} overrides this, because it only asks for a survey every
+     * few intervals.
+     */
     default boolean keepsPlan(LocalState here) {
         return false;
     }
@@ -45,6 +52,6 @@ interface MaintenanceTask {
     /** Notes that the last planned step begins. */
     default void began(LocalState here) {}
 
-    /** Notes that this step has ended. */
+    /** Notes that the step which began last has ended. */
     void ended(boolean hasSucceeded, LocalState here, long now);
 }

@@ -10,9 +10,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Warns when the data itself comes close to the quota, so that no defragmentation will help. The
- * warning comes at once. Finding the largest prefixes reads the whole database, so that is a step
- * of the steward, which only one member takes at a time.
+ * Warns when the data itself comes close to the quota, which no defragmentation can change. The
+ * warning comes at once. A list of the largest key prefixes follows it. Making that list reads the
+ * whole database, so that is a step of the steward, which only one member takes at a time.
  */
 final class QuotaWarning implements MaintenanceTask {
     private static final int FIRST_PERCENT = 80;
@@ -23,6 +23,8 @@ final class QuotaWarning implements MaintenanceTask {
     private final Consumer<String> warn;
     private int warnedPercent;
     private long repeatAt;
+
+    /** Whether the list of prefixes for the last warning has yet to be made. */
     private boolean owesPrefixes;
 
     QuotaWarning(AutopilotInterval interval, Consumer<String> warn) {

@@ -15,7 +15,8 @@ public final class FoundDamage {
     private volatile @Nullable String text;
 
     /**
-     * @param mark makes the next start ask for a repair. It is still set if the others have refused
+     * @param mark the file that makes the next start ask for a repair. If it is already set,
+     *     because the other members have refused a repair, its text is the known damage
      */
     public FoundDamage(MarkFile mark, Log log) throws IOException {
         this.mark = mark;
@@ -23,7 +24,7 @@ public final class FoundDamage {
         this.text = mark.isSet() ? mark.text() : null;
     }
 
-    /** Names the file and the location; null if no damage is known. */
+    /** Returns a text that names the damaged file and the location; null if no damage is known. */
     public @Nullable String text() {
         return text;
     }
@@ -34,7 +35,7 @@ public final class FoundDamage {
     }
 
     /** Forgets the damage, because a check of all files has found none. */
-    synchronized void nothing() throws IOException {
+    synchronized void clear() throws IOException {
         text = null;
         mark.clear();
     }

@@ -27,7 +27,7 @@ final class OwedRepairs {
         return owed;
     }
 
-    /** Durable on return. */
+    /** Adds a member's peer URLs to the list. The change is durable on return. */
     void add(List<String> urls) throws IOException {
         store(Stream.concat(owed.stream(), Stream.of(urls)).distinct().toList());
     }

@@ -46,7 +46,10 @@ public final class Rejoin implements Joiner {
     /** How a member in this state responds to most requests. */
     public static final String REFUSAL = "this member is being repaired";
 
-    /** The others may take this many request timeouts, so that there is time for an election. */
+    /**
+     * How many request timeouts this member keeps asking before it gives up. It is more than one,
+     * so that there is time for an election.
+     */
     private static final int REQUEST_TIMEOUTS = 2;
 
     private static final long PAUSE_NANOS = 200_000_000L;
@@ -58,14 +61,14 @@ public final class Rejoin implements Joiner {
      * Why the member asks.
      *
      * @param damage names the file and the location
-     * @param ifRefused how it starts then; null if it cannot
+     * @param ifRefused how the member starts if the repair is refused; null if it cannot start then
      * @param isRemoved whether the cluster has told this process of its removal
      */
     public record Cause(String damage, @Nullable StartPlan ifRefused, boolean isRemoved) {}
 
     private final Cause cause;
-    private final List<String> others;
-    private final List<String> own;
+    private final List<String> otherUrls;
+    private final List<String> ownUrls;
     private final Peers peers;
     private final Disk disk;
     private final DataDir dir;
@@ -80,7 +83,7 @@ public final class Rejoin implements Joiner {
     private final Set<String> unwilling = new HashSet<>();
 
     /** How many members have been asked for their list since the deadline. */
-    private int lateLooks;
+    private int listsAfterDeadline;
 
     private @Nullable CompletableFuture<Peers.@Nullable Response> call;
     private long callAtNanos;
@@ -88,26 +91,32 @@ public final class Rejoin implements Joiner {
     private String lastReason = "nobody answers";
 
     /**
-     * Whether {@link #lastReason} comes from a healthy member. Its reason says more than that of
-     * one that needs a repair itself.
+     * Whether {@link #lastReason} comes from a healthy member. Such a reason is not replaced by the
+     * {@link #REFUSAL} of a member that needs a repair itself, which says less.
      */
-    private boolean hasDecision;
+    private boolean isReasonFromHealthyMember;
 
-    /** Null until a member has listed the cluster, which comes before any request for a repair. */
+    /**
+     * Whether this member was a learner before the repair. Null until the first list of members has
+     * arrived, which is before any request for a repair.
+     */
     private volatile @Nullable Boolean wasLearner;
 
     /** This member's id in the first list; 0 if it had none. */
     private volatile long formerId;
 
-    /** Whether a list has lacked this member. The old files are of no use to the cluster then. */
+    /**
+     * Whether this member is known to be removed, for example because a list of members lacks its
+     * former id. The old files are of no use to the cluster then.
+     */
     private volatile boolean isRemoved;
 
     /**
-     * @param others the peer URLs of the other members
+     * @param otherUrls the peer URLs of the other members
      */
     public Rejoin(
             Cause cause,
-            List<String> others,
+            List<String> otherUrls,
             Peers peers,
             ServerConfig config,
             Disk disk,
@@ -116,13 +125,13 @@ public final class Rejoin implements Joiner {
             RandomGenerator random,
             Log log) {
         this.cause = cause;
-        this.others = others;
+        this.otherUrls = otherUrls;
         this.isRemoved = cause.isRemoved();
         this.unfinished =
                 new LoggedCondition(
                         "the cluster has removed this member, and has not added it again yet",
                         log::warn);
-        this.own = ListenUrl.texts(config.cluster().advertisePeer());
+        this.ownUrls = ListenUrl.texts(config.cluster().advertisePeer());
         this.peers = peers;
         this.disk = disk;
         this.dir = dir;
@@ -143,26 +152,27 @@ public final class Rejoin implements Joiner {
 
     @Override
     public @Nullable StartPlan turn() throws StartException {
-        if (others.isEmpty()) {
-            return refused("--initial-cluster names no other member");
+        if (otherUrls.isEmpty()) {
+            return giveUp("--initial-cluster names no other member");
         }
         long now = clock.monotonicNanos();
-        String url = others.get(calls % others.size());
+        String url = otherUrls.get(calls % otherUrls.size());
+        // The time is up. Extend it, check for a late removal, or give up.
         if (call == null && deadlineNanos - now <= PAUSE_NANOS) {
             if (isRemoved && mayBeAdded()) {
                 unfinished.because(lastReason);
                 unwilling.clear();
                 deadlineNanos = now + patienceNanos;
-            } else if (!isRemoved && formerId != 0 && lateLooks < others.size()) {
+            } else if (!isRemoved && formerId != 0 && listsAfterDeadline < otherUrls.size()) {
                 // The last request may have timed out between the removal and the addition.
-                lateLooks++;
-                call = list(url).thenApply(_ -> null);
+                listsAfterDeadline++;
+                call = checkMembership(url).thenApply(_ -> null);
             } else {
-                return refused(lastReason);
+                return giveUp(lastReason);
             }
         }
         if (call == null && now - callAtNanos >= 0) {
-            call = ask(url);
+            call = askForRepair(url);
         }
         if (call == null || !call.isDone()) {
             return null;
@@ -179,7 +189,7 @@ public final class Rejoin implements Joiner {
      * however long it has to wait for a quorum.
      */
     private boolean mayBeAdded() {
-        return !unwilling.containsAll(others);
+        return !unwilling.containsAll(otherUrls);
     }
 
     @Override
@@ -187,12 +197,16 @@ public final class Rejoin implements Joiner {
         return call != null ? call : timer.apply(callAtNanos - clock.monotonicNanos());
     }
 
-    private CompletableFuture<Peers.Response> list(String url) {
-        return peers.send(url, PeerRoute.MEMBERS, null, Reports.TIMEOUT_NANOS)
+    /**
+     * Fetches another member's list of members, and notes this member's role and whether it is
+     * removed. Completes with the response.
+     */
+    private CompletableFuture<Peers.Response> checkMembership(String url) {
+        return peers.send(url, PeerRoute.MEMBERS, /* body= */ null, Reports.TIMEOUT_NANOS)
                 .thenCompose(listing -> confirmRole(url, listing))
                 .thenApply(listing -> {
                     if (listing.status() == 200) {
-                        listedAs(selfIn(listing));
+                        noteOwnEntry(selfIn(listing));
                     }
                     return listing;
                 });
@@ -208,13 +222,14 @@ public final class Rejoin implements Joiner {
         if (self == null || !self.isLearner()) {
             return CompletableFuture.completedFuture(listing);
         }
-        // Releases up to 0.4.0 do not know this request.
+        // Releases up to 0.4.0 do not know this request, and respond with 400. Then the first list
+        // must do.
         return request(url, Repairs.LIST_REQUEST)
                 .thenApply(current -> current.status() == 400 ? listing : current);
     }
 
     private @Nullable ClusterMember selfIn(Peers.Response listing) {
-        return RepairRules.find(MemberJson.readList(listing.text()), own);
+        return RepairRules.find(MemberJson.readList(listing.text()), ownUrls);
     }
 
     private CompletableFuture<Peers.Response> request(String url, String body) {
@@ -222,11 +237,16 @@ public final class Rejoin implements Joiner {
         return peers.send(url, PeerRoute.REJOIN, body, left);
     }
 
-    /** Notes this member's entry in another member's list; null if the list has none. */
-    private void listedAs(@Nullable ClusterMember self) {
+    /**
+     * Notes this member's role and id from the first list, and from every list whether it has been
+     * removed.
+     *
+     * @param self this member's entry in the list; null if the list has none
+     */
+    private void noteOwnEntry(@Nullable ClusterMember self) {
         long id = self == null ? 0 : self.id();
         if (wasLearner == null) {
-            wasLearner = recallRole(self);
+            wasLearner = storeOrRecallWasLearner(self);
             formerId = id;
         }
         if (id == 0 || id != formerId) {
@@ -234,14 +254,19 @@ public final class Rejoin implements Joiner {
         }
     }
 
-    /** Whether this is a learner. Once a repair has removed it, the cluster no longer knows. */
-    private boolean recallRole(@Nullable ClusterMember self) {
+    /**
+     * Returns whether this member was a learner, and keeps the answer in a mark file. The cluster
+     * forgets the role when a repair removes the member, so a later attempt reads it from that
+     * file.
+     */
+    private boolean storeOrRecallWasLearner(@Nullable ClusterMember self) {
         MarkFile learner = MarkFile.ofDamagedLearner(disk, dir);
         try {
             if (self != null && !self.isLearner()) {
                 learner.clear();
             } else if (self != null && !self.name().isEmpty()) {
-                // A learner without a name is from an earlier repair.
+                // A learner without a name was added by an earlier attempt at this repair, and says
+                // nothing about the former role.
                 learner.set(cause.damage());
             }
             return learner.isSet();
@@ -250,10 +275,10 @@ public final class Rejoin implements Joiner {
         }
     }
 
-    private CompletableFuture<Peers.@Nullable Response> ask(String url) {
+    private CompletableFuture<Peers.@Nullable Response> askForRepair(String url) {
         JsonObject body = new JsonObject();
-        body.add("peerURLs", new Gson().toJsonTree(own));
-        return list(url)
+        body.add("peerURLs", new Gson().toJsonTree(ownUrls));
+        return checkMembership(url)
                 .thenCompose(listing -> {
                     if (listing.status() != 200) {
                         return CompletableFuture.completedFuture(listing);
@@ -262,6 +287,10 @@ public final class Rejoin implements Joiner {
                 });
     }
 
+    /**
+     * Handles the response to a request for a repair. Returns how to start the member; null to keep
+     * asking.
+     */
     private @Nullable StartPlan responded(String url, Peers.Response response)
             throws StartException {
         if (response.status() == 404 || response.text().startsWith(Repairs.UNKNOWN)) {
@@ -277,17 +306,17 @@ public final class Rejoin implements Joiner {
             }
         } else if (response.status() == 404) {
             lastReason = url + " does not run with --auto-repair or --autopilot";
-        } else if (!(hasDecision && response.text().equals(REFUSAL))) {
-            hasDecision = !response.text().equals(REFUSAL);
+        } else if (!(isReasonFromHealthyMember && response.text().equals(REFUSAL))) {
+            isReasonFromHealthyMember = !response.text().equals(REFUSAL);
             lastReason = url + ": " + response.text();
         }
         return null;
     }
 
     private StartPlan join(long clusterId, List<ClusterMember> members) throws StartException {
-        ClusterMember self = RepairRules.find(members, own);
+        ClusterMember self = RepairRules.find(members, ownUrls);
         if (self == null) {
-            return refused("the response lacks this member");
+            return giveUp("the response lacks this member");
         }
         try {
             // If the process dies after this, the next start continues the repair.
@@ -307,10 +336,18 @@ public final class Rejoin implements Joiner {
                 "cluster-id",
                 MemberIds.text(clusterId));
         return new StartPlan(
-                new ClusterPlan(new WalMetadata(self.id(), clusterId), List.of(), members), false);
+                new ClusterPlan(
+                        new WalMetadata(self.id(), clusterId),
+                        /* firstMembers= */ List.of(),
+                        members),
+                /* isAlone= */ false);
     }
 
-    private StartPlan refused(String reason) throws StartException {
+    /**
+     * Returns the plan for starting with the damaged files, or throws if the member cannot run on
+     * them.
+     */
+    private StartPlan giveUp(String reason) throws StartException {
         String message =
                 ("%s; not repaired, the files are as they were: %s; the data may be on this disk"
                                 + " alone: see \"Damaged files\" in docs/operate/troubleshooting.md")

@@ -29,7 +29,10 @@ record RepairRules(Survey survey) {
                 .orElse(null);
     }
 
-    /** Whether the affected member itself wants what was asked. */
+    /**
+     * Whether the affected member's own report asks for the same. Anybody can send a request, so
+     * the request alone proves nothing.
+     */
     boolean isConfirmed(Request request) {
         return switch (survey.reports().at(request.urls())) {
             case Report.Damaged _ -> !request.isForVote();
@@ -46,6 +49,7 @@ record RepairRules(Survey survey) {
      */
     Step decide(Request request) {
         ClusterMember listed = find(survey.here().members(), request.urls());
+        // A confirmed request that does not come from a damaged member is for a vote.
         if (!(survey.reports().at(request.urls()) instanceof Report.Damaged(long wantedId))) {
             return listed != null && listed.isLearner() && survey.here().own().isLeader()
                     ? new Step.Promote(listed)
@@ -54,7 +58,8 @@ record RepairRules(Survey survey) {
         if (listed == null) {
             return new Step.AddLearner(wantedId, request.urls());
         }
-        // Release 0.3.0 takes any id that no member has started with.
+        // Release 0.3.0 sends 0 as the wanted id, and takes any id that no member has started with.
+        // A member has no name until it has started.
         boolean isUnused = survey.hasQuorum() && listed.isLearner() && listed.name().isEmpty();
         return (wantedId == 0 ? isUnused : listed.id() == wantedId)
                 ? new Step.Wait("")

@@ -61,86 +61,100 @@ public final class Repairs implements Reconciler {
 
     private static final int DOUBLINGS_MAX = 8;
 
-    private final Supplier<LocalState> situation;
+    private final Supplier<LocalState> localState;
     private final Supplier<CompletionStage<Void>> probe;
     private final Supplier<CompletionStage<Boolean>> confirmQuorum;
     private final LongPredicate isLeaving;
     private final FoundDamage damage;
-    private final RejoinMark mark;
+    private final RejoinMark rejoinMark;
     private final OwedRepairs owed;
     private final Log log;
-    private final LoggedCondition unsafe;
-    private final LoggedCondition postponed;
-    private final LoggedCondition unmarked;
-    private final LoggedCondition unforgotten;
-    private final LoggedCondition voteless;
+    private final LoggedCondition restartUnsafe;
+    private final LoggedCondition restartPostponed;
+    private final LoggedCondition cannotMarkDamage;
+    private final LoggedCondition cannotDropDebt;
+    private final LoggedCondition awaitsVote;
 
-    /** By peer URLs: the entry that follows the last removal which this member has proposed. */
+    /**
+     * For each debt, by peer URLs: a probe, which is an entry without effect, that this member has
+     * written after it last proposed the removal. The future completes when the probe is applied.
+     */
     private final Map<List<String>, CompletableFuture<Void>> afterRemoval = new HashMap<>();
 
-    /** The peer URLs for which that entry was applied before the present survey. */
+    /** The peer URLs whose probe in {@link #afterRemoval} was applied before the present survey. */
     private Set<List<String>> settled = Set.of();
 
-    /** There is at most one of each kind for a member, however often it asks. */
+    /**
+     * The other members' open requests, and their pending responses. A member has at most one
+     * request of each kind, however often it asks.
+     */
     private final Map<RepairRules.Request, CompletableFuture<Peers.Response>> requests =
             new ConcurrentSkipListMap<>(Comparator.comparing(RepairRules.Request::toString));
 
-    /** The requests from before the present survey, which has asked at their URLs. */
+    /**
+     * The requests that arrived before the present survey began, so that the survey has asked at
+     * their URLs.
+     */
     private List<RepairRules.Request> surveyed = List.of();
 
     /** The request that the last decided step is for. */
     private RepairRules.@Nullable Request served;
 
     /**
-     * Whether the last step was for a request, and has failed. The others ask again at once, so
-     * this member's own repair would otherwise wait for good, although it may be what they need.
+     * Whether this member's own repair comes before the requests, because the last step for a
+     * request has failed. The others ask again at once, so its own repair would otherwise wait for
+     * ever, although they may depend on it.
      */
     private boolean isOwnTurn;
 
     private boolean wantsVote;
+
+    /** The earliest time at which this member restarts for its own repair. */
     private long restartAt;
+
     private long surveyAt;
 
     /**
      * @param probe writes an entry, and completes when this member has applied it
      * @param confirmQuorum a linearizable read, from any thread; false if it has failed
      * @param isLeaving whether a member's removal is under way
-     * @param mark is set if this member has started from a repair
+     * @param rejoinMark is set if this member has started as the result of a repair
+     * @param owed the file in which the debts are stored
      * @param refusals how often the others have refused to repair the present files
      */
     public Repairs(
             ServerConfig config,
-            Supplier<LocalState> situation,
+            Supplier<LocalState> localState,
             Supplier<CompletionStage<Void>> probe,
             Supplier<CompletionStage<Boolean>> confirmQuorum,
             LongPredicate isLeaving,
             FoundDamage damage,
-            RejoinMark mark,
+            RejoinMark rejoinMark,
             MarkFile owed,
             int refusals,
             Log log)
             throws IOException {
-        this.situation = situation;
+        this.localState = localState;
         this.probe = probe;
         this.confirmQuorum = confirmQuorum;
         this.isLeaving = isLeaving;
         this.damage = damage;
-        this.mark = mark;
+        this.rejoinMark = rejoinMark;
         this.owed = new OwedRepairs(owed);
         this.log = log;
-        this.unsafe =
-                condition(
+        this.restartUnsafe =
+                damageCondition(
                         "damaged files are not repaired, since the data may be on this disk alone");
-        this.postponed = condition("damaged files are not repaired yet");
-        this.unmarked =
-                condition(
+        this.restartPostponed = damageCondition("damaged files are not repaired yet");
+        this.cannotMarkDamage =
+                damageCondition(
                         "damaged files are not repaired yet, since the member cannot be marked for it");
-        this.unforgotten =
+        this.cannotDropDebt =
                 new LoggedCondition("cannot note the end of another member's repair", log::warn);
-        this.voteless = new LoggedCondition("the repaired member does not vote yet", log::info);
-        this.wantsVote = mark.wantsVote() && !config.steward().isReplica();
+        this.awaitsVote = new LoggedCondition("the repaired member does not vote yet", log::info);
+        this.wantsVote = rejoinMark.wantsVote() && !config.steward().isReplica();
         if (!wantsVote) {
-            mark.clear();
+            rejoinMark.clear();
         }
         long scrubNanos = config.steward().scrubIntervalNanos();
         if (!config.steward().repairsItself()) {
@@ -153,11 +167,17 @@ public final class Repairs implements Reconciler {
         }
     }
 
-    private LoggedCondition condition(String message) {
+    /** Creates a condition whose log line names the damage, before the field with the reason. */
+    private LoggedCondition damageCondition(String message) {
         return LoggedCondition.forOperator(
                 message,
-                (text, why) ->
-                        log.error(text, "error", String.valueOf(damage.text()), why[0], why[1]));
+                (text, reasonField) ->
+                        log.error(
+                                text,
+                                "error",
+                                String.valueOf(damage.text()),
+                                reasonField[0],
+                                reasonField[1]));
     }
 
     /** Takes a request for a new id, or a {@link #LIST_REQUEST}. Any thread. */
@@ -170,30 +190,31 @@ public final class Repairs implements Reconciler {
             return refuse(400, "error unmarshalling request");
         }
         // A request must not make this member connect to arbitrary addresses.
-        return isKnown(urls, situation.get())
-                ? enqueue(new RepairRules.Request(false, urls))
+        return isKnown(urls, localState.get())
+                ? enqueue(new RepairRules.Request(/* isForVote= */ false, urls))
                 : refuse(503, unknown(urls));
     }
 
     private CompletableFuture<Peers.Response> listCurrentMembers() {
-        if (situation.get().leaderId() == 0) {
+        if (localState.get().leaderId() == 0) {
             return refuse(503, Safety.NO_QUORUM);
         }
         return confirmQuorum
                 .get()
                 .thenApply(hasQuorum ->
                         hasQuorum
-                                ? listing(situation.get())
+                                ? listing(localState.get())
                                 : new Peers.Response(503, Safety.NO_QUORUM))
                 .toCompletableFuture();
     }
 
     /** Takes the request of a learner of release 0.3.0 for its vote. Any thread. */
     public CompletableFuture<Peers.Response> askForVote(String id) {
-        return situation.get().members().stream()
+        return localState.get().members().stream()
                 .filter(known -> Long.toUnsignedString(known.id()).equals(id))
                 .findAny()
-                .map(learner -> enqueue(new RepairRules.Request(true, learner.peerUrls())))
+                .map(learner ->
+                        enqueue(new RepairRules.Request(/* isForVote= */ true, learner.peerUrls())))
                 .orElseGet(() -> refuse(404, "member " + id + " not found in cluster"));
     }
 
@@ -264,15 +285,16 @@ public final class Repairs implements Reconciler {
                     afterRemoval.remove(urls);
                 }
             } catch (IOException e) {
-                unforgotten.because(String.valueOf(e.getMessage()));
+                cannotDropDebt.because(String.valueOf(e.getMessage()));
             }
         }
     }
 
     /**
-     * Whether the outcome of the last proposed removal is known. A removal that has timed out may
-     * still be in the log, and a linearizable read passes without it. Only once a later entry is
-     * applied has it either taken effect or been dropped.
+     * Whether the outcome of the last proposed removal is known. Writes a probe to find out, unless
+     * one is under way or applied. A removal that has timed out may still be in the log, and a
+     * linearizable read passes without it. Only once a later entry is applied has it either taken
+     * effect or been dropped.
      */
     private boolean isSettled(List<String> urls) {
         CompletableFuture<Void> later = afterRemoval.get(urls);
@@ -284,12 +306,12 @@ public final class Repairs implements Reconciler {
 
     private void endRepair() {
         try {
-            mark.clear();
+            rejoinMark.clear();
         } catch (IOException e) {
             throw new UncheckedIOException("cannot remove the mark of a repair", e);
         }
         wantsVote = false;
-        voteless.because("");
+        awaitsVote.because("");
         log.info("the repaired member has its vote again");
     }
 
@@ -302,6 +324,8 @@ public final class Repairs implements Reconciler {
                         .map(Map.Entry::getKey)
                         .collect(Collectors.toSet());
         return CompletableFuture.completedStage(
+                // A member that this one has removed is in no list of members, so the survey needs
+                // its URLs.
                 surveyed.stream()
                         .map(RepairRules.Request::urls)
                         .filter(owed.all()::contains)
@@ -329,9 +353,13 @@ public final class Repairs implements Reconciler {
         return ownStep(survey, now);
     }
 
+    /**
+     * Returns the step for this member itself: a restart if it is damaged, or its promotion after a
+     * repair.
+     */
     private Step ownStep(Survey survey, long now) {
         if (damage.text() != null) {
-            return restart(survey, now);
+            return markAndRestartIfSafe(survey, now);
         }
         ClusterMember self = survey.here().member(survey.here().selfId());
         return wantsVote && self != null && self.isLearner()
@@ -368,6 +396,7 @@ public final class Repairs implements Reconciler {
                 refusal = "cannot note the repair: " + e.getMessage();
             }
         }
+        // An empty reason means that everything the request asks for is done.
         if (refusal.isEmpty()) {
             grant(request, survey.here());
         } else {
@@ -376,15 +405,15 @@ public final class Repairs implements Reconciler {
         return null;
     }
 
-    private Step restart(Survey survey, long now) {
+    private Step markAndRestartIfSafe(Survey survey, long now) {
         String objection = new Safety(survey).objection(new Step.Restart());
-        unsafe.because(Objects.requireNonNullElse(objection, ""));
+        restartUnsafe.because(Objects.requireNonNullElse(objection, ""));
         if (objection != null) {
-            postponed.because("");
+            restartPostponed.because("");
             return new Step.Wait("");
         }
         if (now < restartAt) {
-            postponed.because(
+            restartPostponed.because(
                     restartAt == Long.MAX_VALUE ? "" : "the other members have just refused");
             return new Step.Wait("");
         }
@@ -393,22 +422,24 @@ public final class Repairs implements Reconciler {
             return new Step.Restart();
         } catch (IOException e) {
             // The disk may be full. The damaged files still work, so a later turn tries again.
-            unmarked.because(String.valueOf(e.getMessage()));
+            cannotMarkDamage.because(String.valueOf(e.getMessage()));
             return new Step.Wait("");
         }
     }
 
     @Override
     public Stream<LoggedCondition> conditions() {
-        return damage.text() == null ? Stream.of(voteless) : Stream.of(unsafe, postponed, unmarked);
+        return damage.text() == null
+                ? Stream.of(awaitsVote)
+                : Stream.of(restartUnsafe, restartPostponed, cannotMarkDamage);
     }
 
     @Override
     public void waits(String reason, long now) {
         if (served == null && damage.text() == null) {
-            voteless.because(wantsVote ? reason : "");
+            awaitsVote.because(wantsVote ? reason : "");
         } else if (served == null && !reason.isEmpty()) {
-            postponed.because(reason);
+            restartPostponed.because(reason);
         }
         surveyAt = now + PAUSE_NANOS;
     }
@@ -426,6 +457,7 @@ public final class Repairs implements Reconciler {
     public void ended(Step step, Outcome outcome, LocalState here, long now) {
         RepairRules.Request request = served;
         isOwnTurn = request != null && !outcome.hasSucceeded();
+        // The member is restarting, so do not ask for that again.
         if (step instanceof Step.Restart) {
             restartAt = Long.MAX_VALUE;
         }
@@ -436,6 +468,7 @@ public final class Repairs implements Reconciler {
                     "removed a member that has asked for a repair",
                     "removed-member-id",
                     MemberIds.text(member.id()));
+            // The request stays open: the next step adds the member again, without a pause.
             return;
         }
         surveyAt = now + PAUSE_NANOS;
@@ -444,7 +477,7 @@ public final class Repairs implements Reconciler {
         } else if (request != null) {
             respond(request, 503, outcome.text());
         } else if (!outcome.hasSucceeded() && step instanceof Step.Promote) {
-            voteless.because(outcome.text());
+            awaitsVote.because(outcome.text());
         }
     }
 

@@ -9,8 +9,8 @@ import dev.plinth.steward.survey.Survey;
 import java.util.stream.Stream;
 
 /**
- * Gives up a keyspace's damaged replica, so that the member replaces it. Until the others can do
- * without it, it serves what it can.
+ * The reconciler that restarts a keyspace's damaged replica, so that the member replaces it with a
+ * new one. Until the other replicas can do without the damaged one, it keeps serving what it can.
  */
 public final class ReplicaRepair implements Reconciler {
     private final FoundDamage damage;

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Periodically reads all of the member's files to find damage: first the pages of the database,
- * then the complete segments of the log. This is a pass. Each turn reads a part, and the next one
- * runs when the rate limit allows it.
+ * then the complete segments of the log. One such run is a <em>pass</em>. Each turn reads a part,
+ * and the next one runs when the rate limit allows it.
  */
 public final class Scrub implements Agent, AutoCloseable {
     private static final long SECOND = 1_000_000_000L;
@@ -37,32 +37,44 @@ public final class Scrub implements Agent, AutoCloseable {
 
     private final long intervalNanos;
     private final long bytesPerSecond;
-    private final PageDamage readers;
+
+    /** The damaged pages that any reader of the database has met. */
+    private final PageDamage pageDamage;
+
     private final Supplier<Backend> backend;
     private final Disk disk;
-    private final @Nullable LogScrub log;
+    private final @Nullable LogScrub logScrub;
     private final Clock clock;
     private final ScrubMetrics metrics;
     private final FoundDamage found;
-    private final Log messages;
+    private final Log log;
     private final DiskTurns.@Nullable Turn diskTurn;
 
     private @Nullable PageScrub pages;
+
+    /** The database that {@link #pages} reads. A leader's snapshot may replace it during a pass. */
     private @Nullable Backend scrubbed;
+
     private boolean isRunning;
     private boolean arePagesDone;
 
-    /** Another reader has met damage during this pass, perhaps in a page that it had checked. */
+    /**
+     * Whether another reader has met damage during this pass, perhaps in a page that the pass had
+     * already checked. The pass then does not prove that the files are intact.
+     */
     private boolean isPassOutdated;
 
-    private long passNanos;
+    private long passStartNanos;
     private long pageBytes;
     private long logBytes;
     private long dueNanos;
 
-    /** Creates a scrub. Even without passes, it passes on the damage that other readers find. */
+    /**
+     * Creates a scrub. Even if its interval is 0, which turns passes off, it reports the damage
+     * that other readers find.
+     */
     public Scrub(OpenedMember member, FoundDamage found) {
-        this(member, found, null);
+        this(member, found, /* diskTurn= */ null);
     }
 
     /** Creates a scrub whose passes wait until no other store of the member is being scrubbed. */
@@ -72,14 +84,14 @@ public final class Scrub implements Agent, AutoCloseable {
         StewardConfig settings = around.config().steward();
         this.intervalNanos = settings.scrubIntervalNanos();
         this.bytesPerSecond = settings.scrubBytesPerSecond();
-        this.readers = member.pageDamage();
+        this.pageDamage = member.pageDamage();
         this.backend = member.backend();
         this.disk = around.disk();
-        this.log = member.wal() == null ? null : new LogScrub(disk, member.wal());
+        this.logScrub = member.wal() == null ? null : new LogScrub(disk, member.wal());
         this.clock = around.clock();
         this.metrics = new ScrubMetrics(around.metrics());
         this.found = found;
-        this.messages = around.log();
+        this.log = around.log();
         long firstNanos =
                 found.text() == null ? Math.min(FIRST_PASS_NANOS, intervalNanos) : intervalNanos;
         this.dueNanos = clock.monotonicNanos() + (intervalNanos > 0 ? firstNanos : NEVER_NANOS);
@@ -92,9 +104,9 @@ public final class Scrub implements Agent, AutoCloseable {
 
     @Override
     public int doWork() {
-        String news = readers.takeNews();
-        if (news != null) {
-            report(news);
+        String newDamage = pageDamage.takeNews();
+        if (newDamage != null) {
+            report(newDamage);
             isPassOutdated = true;
         }
 
@@ -139,7 +151,10 @@ public final class Scrub implements Agent, AutoCloseable {
         return bytesPerSecond == 0 ? 0 : (long) (bytes * ((double) SECOND / bytesPerSecond));
     }
 
-    /** At most a second: each turn also looks at what other readers have found. */
+    /**
+     * Returns at most a second, because each turn also checks whether other readers have found
+     * damage.
+     */
     @Override
     public long idleNanosMax() {
         return Math.min(SECOND, dueNanos - clock.monotonicNanos());
@@ -149,7 +164,7 @@ public final class Scrub implements Agent, AutoCloseable {
         isRunning = true;
         arePagesDone = false;
         isPassOutdated = false;
-        passNanos = now;
+        passStartNanos = now;
         pageBytes = 0;
         logBytes = 0;
         metrics.begin();
@@ -170,25 +185,28 @@ public final class Scrub implements Agent, AutoCloseable {
     }
 
     private long readLog() throws IOException {
-        LogScrub.Turn turn = log == null ? new LogScrub.Turn(0, true) : log.turn(TURN_BYTES);
+        LogScrub.Turn turn =
+                logScrub == null
+                        ? new LogScrub.Turn(/* readBytes= */ 0, /* isComplete= */ true)
+                        : logScrub.turn(TURN_BYTES);
         logBytes += turn.readBytes();
         if (turn.isComplete() && isPassOutdated) {
             end();
         } else if (turn.isComplete()) {
             end();
             metrics.complete(clock.wallMillis());
-            // Forget earlier damage. Otherwise the others would never count on this member, and
-            // nothing would repair it.
-            readers.forget();
-            found.nothing();
-            messages.info(
+            // The files are intact, so forget earlier damage. Otherwise the others would never
+            // count on this member, and nothing would repair it.
+            pageDamage.forget();
+            found.clear();
+            log.info(
                     "scrub found no damage",
                     "database-bytes",
                     pageBytes,
                     "log-bytes",
                     logBytes,
                     "took",
-                    GoDuration.format(clock.monotonicNanos() - passNanos));
+                    GoDuration.format(clock.monotonicNanos() - passStartNanos));
         }
         return turn.readBytes();
     }
@@ -196,7 +214,7 @@ public final class Scrub implements Agent, AutoCloseable {
     private void end() {
         leaveTurn();
         isRunning = false;
-        dueNanos = passNanos + intervalNanos;
+        dueNanos = passStartNanos + intervalNanos;
         pages = null;
         scrubbed = null;
     }
@@ -205,10 +223,11 @@ public final class Scrub implements Agent, AutoCloseable {
         end();
         dueNanos = clock.monotonicNanos() + intervalNanos;
         if (isDamage(failure)) {
-            var _ = readers.takeNews(); // the scrub is a reader too
+            // The scrub is a reader too. Discard its own finding, so that it is not reported twice.
+            var _ = pageDamage.takeNews();
             report(String.valueOf(failure.getMessage()));
         } else {
-            messages.warn("scrub ended early", "error", String.valueOf(failure.getMessage()));
+            log.warn("scrub ended early", "error", String.valueOf(failure.getMessage()));
         }
     }
 
@@ -225,8 +244,8 @@ public final class Scrub implements Agent, AutoCloseable {
     @Override
     public void close() throws IOException {
         leaveTurn();
-        if (log != null) {
-            log.close();
+        if (logScrub != null) {
+            logScrub.close();
         }
     }
 }

@@ -12,7 +12,7 @@ final class ScrubMetrics {
     private final Counter passes;
     private final Counter damages;
     private final Gauge passBytes;
-    private final Gauge completed;
+    private final Gauge lastCleanPassTime;
     private long bytesOfPass;
 
     ScrubMetrics(Metrics metrics) {
@@ -28,7 +28,7 @@ final class ScrubMetrics {
                 metrics.gauge(
                         "plinth_scrub_pass_read_bytes",
                         "Bytes that the current or last scrub has checked.");
-        this.completed =
+        this.lastCleanPassTime =
                 metrics.gauge(
                         "plinth_scrub_last_pass_timestamp_seconds",
                         "End of the last scrub without damage; 0 if there was none.");
@@ -47,7 +47,7 @@ final class ScrubMetrics {
 
     void complete(long wallMillis) {
         passes.increment();
-        completed.set(wallMillis / MILLIS_PER_SECOND);
+        lastCleanPassTime.set(wallMillis / MILLIS_PER_SECOND);
     }
 
     void damage() {

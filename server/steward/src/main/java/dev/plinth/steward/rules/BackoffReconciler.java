@@ -12,19 +12,22 @@ public final class BackoffReconciler extends ForwardingReconciler {
     private static final int PAUSE_INTERVALS_MAX = 120;
 
     /**
-     * For how long after a pause the steward keeps asking. The wrapped reconciler has short pauses
-     * of its own, after which it may want to go on.
+     * For how long after a pause the steward keeps calling {@link #isDue} once per interval. The
+     * wrapped reconciler has short pauses of its own, after which it may want a survey.
      */
     private static final int AWAKE_INTERVALS = 12;
 
+    /** The parts of the keyspace's state whose change ends a long pause. */
     private record Facts(long index, long compactedRevision, long quotaBytes, boolean isPaused) {}
 
     private final long intervalNanos;
-    private @Nullable Facts seen;
+    private @Nullable Facts lastFacts;
     private long pauseIntervals = 1;
     private long retryAt;
     private long awakeUntil;
-    private long askedAt;
+    private long lastCheckAt;
+
+    /** This member's position among the members, sorted by ID. */
     private long rank;
 
     public BackoffReconciler(Reconciler inner, long intervalNanos) {
@@ -34,7 +37,7 @@ public final class BackoffReconciler extends ForwardingReconciler {
 
     @Override
     public boolean isDue(LocalState here, long now) {
-        askedAt = now;
+        lastCheckAt = now;
         rank = here.members().stream().filter(each -> each.id() < here.selfId()).count();
         Facts facts =
                 new Facts(
@@ -42,8 +45,8 @@ public final class BackoffReconciler extends ForwardingReconciler {
                         here.compactedRevision(),
                         here.space().quotaBytes(),
                         here.isPaused());
-        if (!facts.equals(seen)) {
-            seen = facts;
+        if (!facts.equals(lastFacts)) {
+            lastFacts = facts;
             pauseIntervals = 1;
             retryAt = Math.min(retryAt, now + intervalNanos);
         }
@@ -53,7 +56,8 @@ public final class BackoffReconciler extends ForwardingReconciler {
     @Override
     void attempted(boolean hasActed, long now) {
         pauseIntervals = hasActed ? 1 : Math.min(2 * pauseIntervals, PAUSE_INTERVALS_MAX);
-        // Members that have been in each other's way must not try again together.
+        // The rank makes the members wait for different times, so that those who have blocked each
+        // other do not try again together.
         retryAt = now + (pauseIntervals + (hasActed ? 0 : 2 * rank)) * intervalNanos;
         awakeUntil = retryAt + AWAKE_INTERVALS * intervalNanos;
     }
@@ -63,6 +67,8 @@ public final class BackoffReconciler extends ForwardingReconciler {
      * the keyspace's own timers.
      */
     public long idleNanosMax() {
-        return askedAt >= awakeUntil ? Long.MAX_VALUE : Math.max(intervalNanos, retryAt - askedAt);
+        return lastCheckAt >= awakeUntil
+                ? Long.MAX_VALUE
+                : Math.max(intervalNanos, retryAt - lastCheckAt);
     }
 }

@@ -11,15 +11,16 @@ public final class DiskTurns {
 
     // Guarded by this.
     private @Nullable Turn current;
-    private long openFromNanos;
+    private long reservedUntilNanos;
 
     /**
-     * @param reservedNanos for how long the next turn is kept for the main store after it has asked
+     * @param reservedNanos for how long no keyspace gets a turn after the main store has asked for
+     *     one in vain
      */
     public DiskTurns(Clock clock, long reservedNanos) {
         this.clock = clock;
         this.reservedNanos = reservedNanos;
-        this.openFromNanos = clock.monotonicNanos();
+        this.reservedUntilNanos = clock.monotonicNanos();
     }
 
     public Turn ofMainStore() {
@@ -30,7 +31,7 @@ public final class DiskTurns {
         return new Turn(false);
     }
 
-    /** One store's way to get a turn. */
+    /** The handle with which one store takes and leaves its turn. */
     public final class Turn {
         private final boolean isMain;
 
@@ -38,15 +39,16 @@ public final class DiskTurns {
             this.isMain = isMain;
         }
 
-        /** Returns whether the store has the turn now. */
+        /** Tries to take the turn without waiting, and returns whether the store has it now. */
         public boolean take() {
             synchronized (DiskTurns.this) {
                 long now = clock.monotonicNanos();
-                if (current == null && (isMain || now - openFromNanos >= 0)) {
+                if (current == null && (isMain || now - reservedUntilNanos >= 0)) {
                     current = this;
                 }
+                // If the main store has to wait, reserve the next turn for it.
                 if (isMain) {
-                    openFromNanos = equals(current) ? now : now + reservedNanos;
+                    reservedUntilNanos = equals(current) ? now : now + reservedNanos;
                 }
                 return equals(current);
             }
@@ -62,8 +64,8 @@ public final class DiskTurns {
         }
 
         /**
-         * Wraps a reconciler so that its long steps wait for the turn. Lifting an alarm never waits
-         * for it.
+         * Wraps a reconciler so that its long steps, which read the whole database, wait for the
+         * turn. Its other steps, such as lifting an alarm, need no turn.
          */
         public Reconciler around(Reconciler reconciler) {
             return new ForwardingReconciler(reconciler) {

@@ -17,7 +17,11 @@ abstract class ForwardingReconciler implements Reconciler {
         this.inner = inner;
     }
 
-    /** An attempt is over, with or without a step. */
+    /**
+     * Is called when an attempt is over: either its step has ended, or no step was taken.
+     *
+     * @param hasActed whether a step was taken, even if it has failed
+     */
     abstract void attempted(boolean hasActed, long now);
 
     @Override
@@ -48,13 +52,13 @@ abstract class ForwardingReconciler implements Reconciler {
     @Override
     public void waits(String reason, long now) {
         inner.waits(reason, now);
-        attempted(false, now);
+        attempted(/* hasActed= */ false, now);
     }
 
     @Override
     public void refused(String reason, long now) {
         inner.refused(reason, now);
-        attempted(false, now);
+        attempted(/* hasActed= */ false, now);
     }
 
     @Override
@@ -65,6 +69,6 @@ abstract class ForwardingReconciler implements Reconciler {
     @Override
     public void ended(Step step, Outcome outcome, LocalState here, long now) {
         inner.ended(step, outcome, here, now);
-        attempted(true, now);
+        attempted(/* hasActed= */ true, now);
     }
 }

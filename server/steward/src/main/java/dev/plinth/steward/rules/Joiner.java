@@ -10,11 +10,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Gets a member ID from the cluster for a process without usable files, before its member can
- * start. There is one for repairs, and one for the pods of a StatefulSet. One thread calls {@link
- * #turn}.
+ * start. There is one implementation for repairs, and one for the pods of a StatefulSet. One thread
+ * calls {@link #turn}.
  */
 public interface Joiner {
-    /** What the process says at its peer URLs meanwhile. Any thread. */
+    /**
+     * Returns the report that the process gives at its peer URLs until it has a member. Any thread.
+     */
     Report report();
 
     /**
@@ -28,7 +30,7 @@ public interface Joiner {
      * Completes or fails when the next turn can continue: after the response to the open request,
      * or after the pause before the next one.
      *
-     * @param timer completes after so many nanoseconds
+     * @param timer returns a future that completes after the given number of nanoseconds
      */
     CompletableFuture<?> nextTurn(LongFunction<CompletableFuture<?>> timer);
 }

@@ -6,33 +6,40 @@ import java.util.function.BiConsumer;
 /** Logs a lasting condition once, and again when its reason changes. Thread-safe. */
 public final class LoggedCondition {
     private final String message;
-    private final BiConsumer<String, Object[]> line;
+    private final BiConsumer<String, Object[]> logMethod;
     private final boolean needsOperator;
-    private String last = "";
+    private String lastReason = "";
 
     /**
-     * @param line writes the log line, such as {@code log::warn}
+     * @param logMethod writes the log line, such as {@code log::warn}
      */
-    public LoggedCondition(String message, BiConsumer<String, Object[]> line) {
-        this(message, line, false);
+    public LoggedCondition(String message, BiConsumer<String, Object[]> logMethod) {
+        this(message, logMethod, false);
     }
 
     private LoggedCondition(
-            String message, BiConsumer<String, Object[]> line, boolean needsOperator) {
+            String message, BiConsumer<String, Object[]> logMethod, boolean needsOperator) {
         this.message = message;
-        this.line = line;
+        this.logMethod = logMethod;
         this.needsOperator = needsOperator;
     }
 
-    /** A condition that is no part of ordinary work, and may not end unless the operator acts. */
-    public static LoggedCondition forOperator(String message, BiConsumer<String, Object[]> line) {
-        return new LoggedCondition(message, line, true);
+    /**
+     * Creates a condition that is no part of ordinary work, and may not end unless the operator
+     * acts.
+     */
+    public static LoggedCondition forOperator(
+            String message, BiConsumer<String, Object[]> logMethod) {
+        return new LoggedCondition(message, logMethod, true);
     }
 
-    /** The condition with its reason; empty if it does not hold. */
+    /**
+     * Returns the message and the reason, for the member's report; empty if the condition does not
+     * hold.
+     */
     public synchronized String text() {
         String start = needsOperator ? AutopilotStatus.NEEDS_OPERATOR : "";
-        return last.isEmpty() ? "" : start + message + ": " + last;
+        return lastReason.isEmpty() ? "" : start + message + ": " + lastReason;
     }
 
     /**
@@ -40,9 +47,9 @@ public final class LoggedCondition {
      * ended.
      */
     public synchronized void because(String reason) {
-        if (!reason.isEmpty() && !reason.equals(last)) {
-            line.accept(message, new Object[] {"reason", reason});
+        if (!reason.isEmpty() && !reason.equals(lastReason)) {
+            logMethod.accept(message, new Object[] {"reason", reason});
         }
-        last = reason;
+        lastReason = reason;
     }
 }

@@ -20,7 +20,10 @@ public interface Reconciler {
      */
     record Outcome(boolean hasSucceeded, String text, long nanos) {}
 
-    /** Whether it wants a survey. It is called in each turn of the steward. */
+    /**
+     * Whether the reconciler wants a survey, which collects the other members' reports. The steward
+     * calls this in each of its turns.
+     */
     boolean isDue(LocalState here, long now);
 
     /** Whether the survey begins with a linearizable read, which is slow if there is no quorum. */
@@ -28,21 +31,27 @@ public interface Reconciler {
         return true;
     }
 
-    /** Gathers other facts first. Completes with the URLs to ask beside those of the members. */
+    /**
+     * Gathers the reconciler's own facts before a survey. Completes with the peer URLs that the
+     * survey should ask in addition to those of the members.
+     */
     default CompletionStage<List<String>> prepare(LocalState here, long now) {
         return CompletableFuture.completedStage(List.of());
     }
 
-    /** The next step. It is only taken if the next survey leads to it too. */
+    /**
+     * Returns the step that the reconciler wants. The steward only takes a step after two surveys
+     * in a row have led to that kind of step.
+     */
     Step decide(Survey survey, long now);
 
     /**
-     * Tells it that its step must wait, because the step is not safe or another member has its
-     * turn.
+     * Tells the reconciler that no step is taken now: its step is not safe, another member is busy,
+     * or it has itself decided to wait. The reason is empty if there is nothing to do.
      */
     void waits(String reason, long now);
 
-    /** Tells it that its step must wait, because a keyspace objects. */
+    /** Tells the reconciler that its step must wait, because a keyspace objects. */
     default void refused(String reason, long now) {
         waits(reason, now);
     }
@@ -52,9 +61,11 @@ public interface Reconciler {
         return Stream.empty();
     }
 
-    /** Tells it that the steward takes its step. */
+    /** Tells the reconciler that the steward begins the step which it has last decided on. */
     default void began(LocalState here) {}
 
-    /** Tells it that its step has ended. A step that has failed may still take effect. */
+    /**
+     * Tells the reconciler that its step has ended. A step that has failed may still take effect.
+     */
     void ended(Step step, Outcome outcome, LocalState here, long now);
 }

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A member is <em>up</em> if it responds and is connected. It is <em>sound</em> if it is also
  * undamaged, not stopping, not suspected of wrong keys, and has just stored an entry. Only a sound
  * member can stand in for another: any other may be unable to commit or apply a change, or to give
- * the right data to a new member. It is <em>lost</em> if its pod waits for another id. Silence
- * proves none of these.
+ * the right data to a new member. It is <em>lost</em> if its pod waits for another id. A member
+ * that does not respond is neither up, sound nor lost.
  */
 public record Safety(Survey survey) {
     /** The reason if a linearizable read has failed. */
@@ -50,15 +50,16 @@ public record Safety(Survey survey) {
                     case Step.Remove(ClusterMember member, _) -> againstRemoval(member);
                     case Step.Restart() -> againstRepair(survey.newestView(), here().selfId());
                     case Step.Stop() -> againstStop();
-                    case Step.AddLearner _ -> againstLearner(here().own(), 0);
+                    case Step.AddLearner _ -> againstLearner(here().own(), /* replacedId= */ 0);
                     case Step.Promote(ClusterMember learner) -> againstPromotion(learner);
                     case Step.HandOver(ClusterMember successor) -> flaw(successor);
                     case Step.Defragment _, Step.LiftNoSpace _, Step.ListPrefixes _, Step.Wait _ ->
                             null;
                 };
-        // A member that stops need not know the latest state, and a stalled one cannot.
-        boolean isOwnEnd = step instanceof Step.Restart || step instanceof Step.Stop;
-        return objection != null || isOwnEnd || survey.hasQuorum() ? objection : NO_QUORUM;
+        // Every step needs a quorum, except this member's own stop or restart. For those it need
+        // not know the latest state, and it cannot if damage has stalled it.
+        boolean stopsThisMember = step instanceof Step.Restart || step instanceof Step.Stop;
+        return objection != null || stopsThisMember || survey.hasQuorum() ? objection : NO_QUORUM;
     }
 
     // --- the state of one member ---
@@ -73,7 +74,8 @@ public record Safety(Survey survey) {
                         || survey.reports().at(member.peerUrls()) instanceof Report.Foreign;
         // A stalled member has no connection to those that were added after its stall.
         boolean isConnected =
-                here().isConnectedFor(member.id(), 0) || here().member(member.id()) == null;
+                here().isConnectedFor(member.id(), /* nanos= */ 0)
+                        || here().member(member.id()) == null;
         return member.id() == here().selfId() || (responds && isConnected);
     }
 
@@ -83,7 +85,7 @@ public record Safety(Survey survey) {
             return suspicion(member.id());
         }
         String known = knownFlaw(member);
-        return known != null || isProven(member)
+        return known != null || hasEvidenceOfStoring(member)
                 ? known
                 : "only a leader that runs this release can tell whether "
                         + here().name(member.id())
@@ -91,14 +93,14 @@ public record Safety(Survey survey) {
     }
 
     private boolean isSuspect(long id) {
-        return here().suspects(id) && !isDisarmedSince();
+        return here().suspects(id) && !isAlarmDisarmedElsewhere();
     }
 
     /**
      * Whether another member has applied more than this one, and has no CORRUPT alarm. A member
      * that a damaged page has stalled never applies the entry that ends an alarm.
      */
-    private boolean isDisarmedSince() {
+    private boolean isAlarmDisarmedElsewhere() {
         return survey.others()
                 .anyMatch(other ->
                         other.is(Report.Flag.SUSPECTS_NOBODY)
@@ -126,8 +128,9 @@ public record Safety(Survey survey) {
     }
 
     /**
-     * Whether a member has started, which its name shows, and has stored the recent entry. If
-     * nobody reports what it has stored, it is enough that the entry is committed.
+     * Whether a member has started, which its name shows, and has stored the entry at the survey's
+     * {@code recentIndex}. If nobody reports what it has stored, it is enough that the entry is
+     * committed.
      */
     private boolean hasCaughtUp(ClusterMember member) {
         return !member.name().isEmpty() && hasStored(member);
@@ -139,14 +142,18 @@ public record Safety(Survey survey) {
     }
 
     /**
-     * Whether there is evidence of what a member stores: a report, or that it leads. An etcd that
-     * leads commits nothing while its disk hangs, and release 0.4.0 hands over.
+     * Whether there is evidence of what a member stores: a report, or that it leads. Leading is
+     * evidence because an etcd commits nothing while its disk hangs, and release 0.4.0 then gives
+     * up the leadership.
      */
-    private boolean isProven(ClusterMember member) {
+    private boolean hasEvidenceOfStoring(ClusterMember member) {
         return survey.storedIndex(member.id()).isPresent() || member.id() == here().leaderId();
     }
 
-    /** Whether a step could still gain from waiting for members that lack the recent entry. */
+    /**
+     * Whether a member that matters for the step is up, but has not stored the recent entry yet. It
+     * is then worth repeating the survey.
+     */
     public boolean awaitsMembers(Step step) {
         Stream<ClusterMember> learner =
                 step instanceof Step.Promote(ClusterMember one) ? Stream.of(one) : Stream.empty();
@@ -155,7 +162,7 @@ public record Safety(Survey survey) {
                 .anyMatch(member -> isUp(member) && !hasStored(member));
     }
 
-    /** Whether a member will never run again. */
+    /** Whether a member will never run again, because its pod waits for another id. */
     public boolean isLost(ClusterMember member) {
         return survey.reports().at(member.peerUrls()) instanceof Report.Waiting waiting
                 && waiting.wantedId() != member.id();
@@ -163,7 +170,11 @@ public record Safety(Survey survey) {
 
     // --- the quorum ---
 
-    /** Whether the voters that count are a majority of all, even without one member. */
+    /**
+     * Whether the voters that pass {@code counts} are a majority of all voters.
+     *
+     * @param exceptId a member that never counts; 0 for none
+     */
     private static boolean isMajority(
             List<ClusterMember> voters, long exceptId, Predicate<ClusterMember> counts) {
         return Quorum.isMajority(count(voters, exceptId, counts), voters.size());
@@ -183,7 +194,8 @@ public record Safety(Survey survey) {
         if (survey.reports().at(member.peerUrls()) instanceof Report.Damaged) {
             return againstRepair(here().own(), member.id());
         }
-        // A lost member has nothing to give, and its place is needed for a sound one.
+        // A lost member has no data that could be missed, and a sound member needs its place. So
+        // for its removal, the others only have to be up.
         Predicate<ClusterMember> counts = isLost(member) ? this::isUp : this::isSound;
         long others = count(voters, member.id(), counts);
         // A voter that is up helps to commit its own removal, even if it is not sound.
@@ -215,8 +227,8 @@ public record Safety(Survey survey) {
 
     /**
      * Objects to this member's stop unless the others keep a quorum. A pod that stops keeps its
-     * data, so the others only have to vote. A voter counts if nobody can tell what it stores,
-     * because waiting brings no proof and only ends with a kill.
+     * data, so the others only have to vote. A voter counts even if nobody can tell what it stores,
+     * because waiting would bring no proof, and would only end when the kubelet kills this pod.
      */
     private @Nullable String againstStop() {
         List<ClusterMember> voters = here().own().voters();
@@ -226,20 +238,23 @@ public record Safety(Survey survey) {
     }
 
     /**
-     * Whether the quorum gains anything if this member waits before it stops. It does not if there
-     * is none anyway, and one or two voters never have one without each of them.
+     * Whether the quorum gains anything if this member waits before it stops. It gains nothing if
+     * this member is no voter, or if the quorum is lost anyway. Nor does it with one or two voters,
+     * which never have a quorum while one of them is away.
      */
     public boolean isWorthStaying() {
         List<ClusterMember> voters = here().own().voters();
         return voters.size() > 2
                 && here().otherVoters().size() < voters.size()
-                && isMajority(voters, 0, this::isUp);
+                && isMajority(voters, /* exceptId= */ 0, this::isUp);
     }
 
-    /** Whether the voters that a member knows can never elect a leader again. */
-    public boolean hasLostQuorum(Report.Running member) {
-        List<ClusterMember> voters = member.voters();
-        return !voters.isEmpty() && !isMajority(voters, 0, voter -> !isLost(voter));
+    /**
+     * Whether so many of the voters in a report are lost that they can never elect a leader again.
+     */
+    public boolean hasLostQuorum(Report.Running view) {
+        List<ClusterMember> voters = view.voters();
+        return !voters.isEmpty() && !isMajority(voters, /* exceptId= */ 0, voter -> !isLost(voter));
     }
 
     // --- learners ---
@@ -247,6 +262,8 @@ public record Safety(Survey survey) {
     /**
      * Objects to a new learner if the leader, which would give it its data, may have wrong keys, or
      * if {@code --max-learners} is reached. Replicas count as learners.
+     *
+     * @param replacedId the member that the learner replaces; 0 for none
      */
     private @Nullable String againstLearner(Report.Running view, long replacedId) {
         // A damaged leader stops leading before its repair.
@@ -304,11 +321,12 @@ public record Safety(Survey survey) {
                 return name + " is catching up";
             }
         }
-        // A maintenance task takes no voter away, so it goes on if nobody can tell what that one
+        // A maintenance task takes no voter away, so it needs no evidence of what this voter
         // stores.
         return knownFlaw(voter);
     }
 
+    /** Joins the flaws of all voters but {@code exceptId} into one reason. */
     private static String flaws(
             List<ClusterMember> voters,
             long exceptId,

@@ -5,16 +5,19 @@ import java.util.List;
 
 /** Everything that a steward can do to its cluster. */
 public sealed interface Step {
-    /** Nothing. The reason is empty if there is nothing to do. */
+    /**
+     * Does nothing for now. The reason says what is in the way, and is empty if there is nothing to
+     * do.
+     */
     record Wait(String reason) implements Step {}
 
     /** A step that changes who votes or who leads. */
     sealed interface Change extends Step {}
 
-    /** Adds a learner. With the id 0, the cluster chooses one. */
+    /** Adds a learner. If {@code id} is 0, the cluster chooses the id. */
     record AddLearner(long id, List<String> urls) implements Change {}
 
-    /** Gives a learner a vote. It may be this member. */
+    /** Gives a learner a vote. The learner may be this member. */
     record Promote(ClusterMember learner) implements Change {}
 
     /** Removes another member for good. */
@@ -39,6 +42,6 @@ public sealed interface Step {
     /** Deactivates the NOSPACE alarms of these members. */
     record LiftNoSpace(List<Long> memberIds) implements Step {}
 
-    /** Finds the prefixes that take the most space. */
+    /** Finds the key prefixes that take the most space. */
     record ListPrefixes() implements Step {}
 }

@@ -7,17 +7,22 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Asks the Kubernetes API server, and turns its failures into unknown values: a method logs the
- * failure and returns null. Members serve their clients without the API server. Any thread may call
- * the methods, and they block.
+ * failure and returns null. A failure is not fatal, because members need no API server to serve
+ * their clients. Any thread may call the methods, and they block.
  */
 public final class Kubernetes {
-    /** The requests themselves. */
+    /** The requests to the API server, which throw if they fail. */
     public interface Api {
+        /** The number of pods in the voters' StatefulSet. */
         SetSize size() throws IOException;
 
-        /** The wanted number of pods in the replicas' StatefulSet; 0 if that does not exist. */
+        /**
+         * The wanted number of pods in the second StatefulSet, which runs the cluster's read
+         * replicas; 0 if that set does not exist.
+         */
         int replicaCount() throws IOException;
 
+        /** The content of the cluster's ConfigMap. */
         ClusterRecord record() throws IOException;
 
         /**

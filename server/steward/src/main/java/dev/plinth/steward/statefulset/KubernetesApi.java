@@ -60,6 +60,7 @@ final class KubernetesApi implements Kubernetes.Api {
         try {
             return size(names.replicaSet()).wanted();
         } catch (IOException e) {
+            // send() wraps each failure, to add the URL.
             if (e.getCause() instanceof NotFound) {
                 return 0;
             }
@@ -78,31 +79,32 @@ final class KubernetesApi implements Kubernetes.Api {
     private SetSize size(String set) throws IOException {
         return send(
                 path("/apis/apps/v1", "statefulsets/" + set + "/scale"),
-                null,
+                /* body= */ null,
                 scale -> new SetSize(replicas(scale, "spec"), replicas(scale, "status")));
     }
 
     @Override
     public ClusterRecord record() throws IOException {
-        return send(recordPath(), null, KubernetesApi::record);
+        return send(recordPath(), /* body= */ null, KubernetesApi::record);
     }
 
     @Override
     public void replace(ClusterRecord expected, ClusterRecord next) throws IOException {
-        JsonObject map =
+        // An empty object stands for a ConfigMap with another record than the expected one.
+        JsonObject configMap =
                 send(
                         recordPath(),
-                        null,
+                        /* body= */ null,
                         found -> record(found).equals(expected) ? found : new JsonObject());
-        if (map.isEmpty()) {
+        if (configMap.isEmpty()) {
             throw new IOException("ConfigMap " + names.recordName() + " has just changed");
         }
-        JsonObject data = object(map, "data");
+        JsonObject data = object(configMap, "data");
         data.addProperty(ClusterRecord.CLUSTER_ID, next.clusterId());
         data.addProperty(ClusterRecord.RECOVER_FROM, next.recoverFrom());
-        map.add("data", data);
+        configMap.add("data", data);
         // The server refuses this if the object's resourceVersion is no longer the current one.
-        var _ = send(recordPath(), map, Function.identity());
+        var _ = send(recordPath(), configMap, Function.identity());
     }
 
     private String recordPath() throws IOException {
@@ -117,13 +119,16 @@ final class KubernetesApi implements Kubernetes.Api {
         return Files.readString(account.resolve(name)).strip();
     }
 
-    private static ClusterRecord record(JsonObject map) {
-        JsonObject data = object(map, "data");
+    private static ClusterRecord record(JsonObject configMap) {
+        JsonObject data = object(configMap, "data");
         return new ClusterRecord(
                 text(data, ClusterRecord.CLUSTER_ID), text(data, ClusterRecord.RECOVER_FROM));
     }
 
-    /** Kubernetes leaves out a field whose value is 0. */
+    /**
+     * Reads the number of pods from the {@code spec} or {@code status} of a scale. Kubernetes
+     * leaves out a field whose value is 0.
+     */
     private static int replicas(JsonObject scale, String part) {
         JsonElement count = object(scale, part).get("replicas");
         return count == null ? 0 : count.getAsInt();

@@ -17,8 +17,8 @@ import java.util.stream.IntStream;
 record LeaderRules(SetState set, SetSize size, Survey survey) {
 
     /**
-     * Returns the first step that is wanted and safe. Removals come first. Pods that leave run only
-     * for their grace period, and afterwards their votes would be missing.
+     * Returns the first step that is wanted and safe. Removals come first, because a pod that
+     * leaves only runs for its grace period, and afterwards its vote would be missing.
      */
     Step decide() {
         Safety safety = new Safety(survey);
@@ -34,6 +34,8 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
                 .sorted(Comparator.comparing(safety::isUp))
                 .forEach(member ->
                         wanted.add(new Step.Remove(member, "the StatefulSet was scaled down")));
+        // Voters that are still warming up come last, so that a warm one is preferred as the
+        // successor.
         List<ClusterMember> warmFirst =
                 otherPodMembers().stream()
                         .sorted(
@@ -44,12 +46,13 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
             if (stays(member) && member.isLearner()) {
                 wanted.add(new Step.Promote(member));
             } else if (stays(member) && size.excludes(set.names().own())) {
-                // The successor will remove this member.
+                // The leader's own pod must leave, so it hands over. The successor will remove it.
                 wanted.add(new Step.HandOver(member));
             }
         }
         Step step =
                 wanted.stream().filter(safety::allows).findFirst().orElseGet(this::addPodOrWait);
+        // If steps are wanted but none is safe, add to the reason why the first one is not.
         return step instanceof Step.Wait(String reason) && !wanted.isEmpty()
                 ? new Step.Wait(
                         (reason.isEmpty() ? "" : reason + ": ")
@@ -57,6 +60,10 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
                 : step;
     }
 
+    /**
+     * Adds the next pod that asks to join, unless a learner awaits its vote. Once all voters are in
+     * place, it goes on to the replicas.
+     */
     private Step addPodOrWait() {
         for (ClusterMember member : otherPodMembers()) {
             if (member.isLearner()) {
@@ -66,7 +73,7 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
         List<Integer> taken = podMembers().stream().map(set.names()::ordinalOf).toList();
         List<Integer> vacant =
                 IntStream.range(0, size.wanted()).boxed().filter(i -> !taken.contains(i)).toList();
-        Step add = set.admit(vacant, survey);
+        Step add = set.stepToAdd(vacant, survey);
         if (add != null) {
             return add;
         }
@@ -79,7 +86,7 @@ record LeaderRules(SetState set, SetSize size, Survey survey) {
         }
         return vacant.isEmpty() && set.replicas() != null
                 ? new ReplicaRules(set, survey).decide()
-                : set.await(vacant);
+                : set.stepToWaitFor(vacant);
     }
 
     private boolean stays(ClusterMember member) {

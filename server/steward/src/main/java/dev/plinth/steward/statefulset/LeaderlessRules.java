@@ -26,7 +26,7 @@ record LeaderlessRules(SetState set, Survey survey) {
     /** The pod should clear {@code recover-from} in this record, and become the only member. */
     record Recover(ClusterRecord record) implements Verdict {}
 
-    /** The reason is empty if an election may still succeed. */
+    /** The member should keep waiting. The reason is empty if the operator needs no hint. */
     record Wait(String reason) implements Verdict {}
 
     Verdict decide() {
@@ -59,7 +59,7 @@ record LeaderlessRules(SetState set, Survey survey) {
 
     private @Nullable String obstacleToRecovery(Report.Running own, SetSize size) {
         String silence =
-                set.silence(
+                set.describeSilentPods(
                         Math.max(size.span(), highestOrdinal(own.members()) + 1), survey.reports());
         if (silence != null) {
             return silence;
@@ -67,7 +67,8 @@ record LeaderlessRules(SetState set, Survey survey) {
         if (own.voters().stream().noneMatch(voter -> voter.id() == own.memberId())) {
             return "this member is not a voter";
         }
-        // This member may have missed changes of the membership.
+        // This member may have missed changes of the membership, so each other pod's list of voters
+        // must have lost its quorum too.
         for (var pod : survey.reports().byUrl().entrySet()) {
             if (pod.getValue() instanceof Report.Running other
                     && !new Safety(survey).hasLostQuorum(other)) {

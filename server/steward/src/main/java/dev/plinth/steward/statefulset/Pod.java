@@ -41,7 +41,7 @@ public final class Pod {
         void fail(Throwable cause);
     }
 
-    /** Whether the present member has asked for its own end, and why. */
+    /** Why the present member ends; {@code NONE} while it keeps running. */
     private enum End {
         NONE,
         REMOVED,
@@ -117,13 +117,15 @@ public final class Pod {
 
     /** The peer URLs of the other pods that should vote. Blocks. */
     public List<String> otherUrls() {
-        return new SetState(names, kubernetes.size(), null, null).otherUrls();
+        return new SetState(names, kubernetes.size(), /* record= */ null, /* replicas= */ null)
+                .otherUrls();
     }
 
     /** Asks the API server for the StatefulSet's size and for the ConfigMap. Blocks. */
     SetState sizeAndRecord() {
         SetSize size = kubernetes.size();
-        return new SetState(names, size, size == null ? null : kubernetes.record(), null);
+        return new SetState(
+                names, size, size == null ? null : kubernetes.record(), /* replicas= */ null);
     }
 
     /** Runs requests to the API server, which the steward's thread must not wait for. */
@@ -144,8 +146,9 @@ public final class Pod {
     /**
      * Call this when the member's files are open, and before it talks to others.
      *
-     * @throws StartException if the set has another cluster. Old volumes could otherwise bring
-     *     their cluster back to life beside it. Also if the member's peer URL has changed
+     * @throws StartException if the member's peer URL has changed, or the ConfigMap names another
+     *     cluster. Without the second check, old volumes could start their former cluster beside
+     *     the current one
      */
     public void opened(Disk disk, DataDir dir, Membership membership)
             throws StartException, IOException {
@@ -156,18 +159,20 @@ public final class Pod {
             throw otherCluster(clusterId, record);
         }
         requireSameUrl(membership.localId(), membership.view().members());
+        // The log exists now, so a pod that was founding the cluster can delete its note of that.
         new PodVolume(disk, dir, log).endFounding();
     }
 
     /**
      * Fails the start if the pod's peer URL differs from the one that the cluster knows. The Helm
      * chart cannot detect a change of peer TLS or of the domain if a tool such as Argo CD applies
-     * it. A pod that fails ends the rollout before that has cut off the other members too.
+     * it. A pod that fails stops the rollout before the change has cut off the other members too.
      */
     private void requireSameUrl(long memberId, Map<Long, ClusterMember> members)
             throws StartException {
         ClusterMember self = members.get(memberId);
         String host = "://" + names.name(names.own()) + ".";
+        // Only a URL that has this pod's name, but another scheme or domain, is a problem.
         if (self == null
                 || self.peerUrls().contains(url())
                 || self.peerUrls().stream().noneMatch(each -> each.contains(host))) {
@@ -207,6 +212,7 @@ public final class Pod {
         end = End.REMOVED;
     }
 
+    /** Restarts the member as the only one of its cluster, after the loss of the quorum. */
     void recover(Ends ends) {
         log.warn("continuing as the only member, as the ConfigMap asks");
         end = End.RECOVERING;

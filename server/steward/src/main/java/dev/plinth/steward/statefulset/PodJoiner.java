@@ -34,6 +34,7 @@ public final class PodJoiner implements Joiner {
     private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(2);
     private static final long PAUSE_NANOS_GROWTH = TimeUnit.MILLISECONDS.toNanos(25);
 
+    /** One attempt: the API server's answers, and the pending reports of the other pods. */
     private record Round(SetState set, CompletableFuture<Reports> reports) {}
 
     private final Pod pod;
@@ -78,17 +79,19 @@ public final class PodJoiner implements Joiner {
             SetState set = pod.sizeAndRecord();
             round = new Round(set, Reports.ask(peers, set.otherUrls()));
         }
-        Round ended = round;
-        if (ended == null || !ended.reports().isDone()) {
+        Round current = round;
+        if (current == null || !current.reports().isDone()) {
             return null;
         }
         round = null;
         askAtNanos = clock.monotonicNanos() + pauseNanos;
         pauseNanos = Math.min(pauseNanos + PAUSE_NANOS_GROWTH, PAUSE_NANOS_MAX);
 
+        // The volume has a token if this pod was founding a cluster when it last stopped.
         String token = volume.foundingToken();
-        String claim = token.isEmpty() ? "" : clusterId(planOfNewCluster(token));
-        switch (new StartRules(report, claim, ended.set(), ended.reports().join()).decide()) {
+        String foundingClusterId = token.isEmpty() ? "" : clusterId(planOfNewCluster(token));
+        switch (new StartRules(report, foundingClusterId, current.set(), current.reports().join())
+                .decide()) {
             case StartRules.Found(ClusterRecord record) -> {
                 return foundCluster(record, token);
             }
@@ -117,15 +120,20 @@ public final class PodJoiner implements Joiner {
         String token = earlierToken.isEmpty() ? MemberIds.text(newId(random)) : earlierToken;
         volume.beginFounding(token);
         ClusterPlan plan = planOfNewCluster(token);
-        if (!pod.kubernetes.replace(record, new ClusterRecord(clusterId(plan), ""))) {
+        if (!pod.kubernetes.replace(
+                record, new ClusterRecord(clusterId(plan), /* recoverFrom= */ ""))) {
             return null;
         }
         pod.log.info("founding the cluster of the StatefulSet", "cluster-id", clusterId(plan));
-        return new StartPlan(plan, false);
+        return new StartPlan(plan, /* isAlone= */ false);
     }
 
+    /**
+     * Plans a cluster whose only member is pod 0. The same token always gives the same cluster ID.
+     */
     private ClusterPlan planOfNewCluster(String token) throws StartException {
         Map<String, List<String>> urls = Map.of(pod.names.name(0), List.of(pod.names.url(0)));
+        // The inner instance only serves to format the URLs as the text of --initial-cluster.
         InitialCluster alone =
                 new InitialCluster(urls, new InitialCluster(urls, "").canonicalText());
         return new NewCluster(pod.config.withInitial(alone, token)).founded();
@@ -144,6 +152,8 @@ public final class PodJoiner implements Joiner {
                 "cluster-id",
                 MemberIds.text(cluster.clusterId()));
         WalMetadata identity = new WalMetadata(report.wantedId(), cluster.clusterId());
-        return new StartPlan(new ClusterPlan(identity, List.of(), cluster.members()), false);
+        return new StartPlan(
+                new ClusterPlan(identity, /* firstMembers= */ List.of(), cluster.members()),
+                /* isAlone= */ false);
     }
 }

@@ -48,13 +48,17 @@ record PodNames(String set, int own, String scheme, String domain) {
     }
 
     /**
-     * Converts an ordinal in the replicas' StatefulSet to a pod's number, or the other way round.
+     * Converts an ordinal in the replicas' StatefulSet to a pod's number, or the other way round: 0
+     * becomes -2, and -2 becomes 0.
      */
     static int replica(int ordinal) {
         return NO_POD - 1 - ordinal;
     }
 
-    /** The names of the voters' set, as seen from this pod of the replicas' set. */
+    /**
+     * Converts the names that {@link #of} has derived for a replica's pod: {@code set} becomes the
+     * voters' StatefulSet, and {@code own} the pod's negative number.
+     */
     PodNames asReplica() throws ConfigException {
         if (!set.endsWith(REPLICAS)) {
             throw new ConfigException(
@@ -75,11 +79,12 @@ record PodNames(String set, int own, String scheme, String domain) {
         return ordinal == NO_POD ? NO_POD : replica(ordinal);
     }
 
-    String name(int ordinal) {
-        return ordinal < NO_POD ? replicaSet() + "-" + replica(ordinal) : set + "-" + ordinal;
+    /** The name of the pod with this number, in either StatefulSet. */
+    String name(int number) {
+        return number < NO_POD ? replicaSet() + "-" + replica(number) : set + "-" + number;
     }
 
-    /** The name of the pod with this URL. Any other URL stands for itself. */
+    /** The name of the pod with this URL. A URL that is no pod's is returned as it is. */
     String name(String url) {
         return url.startsWith(scheme) && url.endsWith(domain)
                 ? url.substring(scheme.length(), url.length() - domain.length())
@@ -94,8 +99,8 @@ record PodNames(String set, int own, String scheme, String domain) {
         return name(pod.urls().getFirst());
     }
 
-    String url(int ordinal) {
-        return scheme + name(ordinal) + domain;
+    String url(int number) {
+        return scheme + name(number) + domain;
     }
 
     /** The name of the ConfigMap with the {@link ClusterRecord}. */
@@ -103,12 +108,13 @@ record PodNames(String set, int own, String scheme, String domain) {
         return set + "-cluster";
     }
 
-    /** The pod that a member belongs to, or {@link #NO_POD}. */
+    /** The ordinal of the pod in {@code set} that a member belongs to, or {@link #NO_POD}. */
     int ordinalOf(ClusterMember member) {
         if (member.peerUrls().size() != 1) {
             return NO_POD;
         }
         String url = member.peerUrls().getFirst();
+        // The ordinal begins after the scheme, the name of the set, and a hyphen.
         int begin = scheme.length() + set.length() + 1;
         try {
             int ordinal = Integer.parseInt(url, begin, url.length() - domain.length(), 10);

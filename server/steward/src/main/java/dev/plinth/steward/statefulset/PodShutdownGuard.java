@@ -14,15 +14,18 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a member running after its pod was deleted, until the cluster can do without it. An update
- * deletes the pod with the highest ordinal even if another one is down, and ignores the disruption
- * budget. The kubelet ends the wait when the pod's grace period is over.
+ * Keeps a member running after its pod was deleted, until the cluster can do without it. This is
+ * needed because a rolling update deletes the pod with the highest ordinal even if another one is
+ * down, and ignores the disruption budget. The kubelet ends the wait when the pod's grace period is
+ * over.
  *
  * <p>The pod gets the same signal for a restart as when the StatefulSet shrinks, so this class asks
  * the API server which of the two it is.
  */
 public final class PodShutdownGuard implements Reconciler {
+    /** How long a pod waits for its removal from the cluster after a scale-down. */
     private static final long REMOVAL_NANOS_MAX = TimeUnit.SECONDS.toNanos(45);
+
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final long REMOVAL_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final long NEVER = Long.MAX_VALUE;
@@ -34,8 +37,8 @@ public final class PodShutdownGuard implements Reconciler {
     private static final long LEADERLESS_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
 
     /**
-     * The most that one turn adds to the time without a leader. A process that is paused sees no
-     * leader and holds no election, so its pause must not count.
+     * The most that one turn adds to the time without a leader. A process that was frozen could
+     * take no part in an election, so that time must not count.
      */
     private static final long TURN_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
@@ -53,7 +56,7 @@ public final class PodShutdownGuard implements Reconciler {
     private long surveyAt;
     private long lastTurnAt;
     private long leaderlessNanos;
-    private long removalDueAt = NEVER;
+    private long removalDeadline = NEVER;
 
     public PodShutdownGuard(Pod pod) {
         this.pod = pod;
@@ -78,7 +81,7 @@ public final class PodShutdownGuard implements Reconciler {
         lastTurnAt = now;
         if (pod.hasEnded()) {
             mayStop.complete(null);
-        } else if (now >= removalDueAt && mayStop.complete(null)) {
+        } else if (now >= removalDeadline && mayStop.complete(null)) {
             pod.log.warn("stopping although the cluster has not removed this member");
         }
         return isBegun && !mayStop.isDone() && now >= surveyAt;
@@ -102,29 +105,31 @@ public final class PodShutdownGuard implements Reconciler {
 
     @Override
     public Step decide(Survey survey, long now) {
-        SetSize known = size;
-        if (known != null && !known.excludes(pod.names.own())) {
+        SetSize knownSize = size;
+        if (knownSize != null && !knownSize.excludes(pod.names.own())) {
             // If the set has grown again, nobody will remove this member.
-            removalDueAt = NEVER;
-        } else if (known != null && removalDueAt == NEVER) {
+            removalDeadline = NEVER;
+        } else if (knownSize != null && removalDeadline == NEVER) {
             pod.log.info(
                     "the StatefulSet was scaled down; waiting to be removed",
                     "replicas",
-                    known.wanted());
-            removalDueAt = now + REMOVAL_NANOS_MAX;
+                    knownSize.wanted());
+            removalDeadline = now + REMOVAL_NANOS_MAX;
         }
-        if (removalDueAt != NEVER) {
+        if (removalDeadline != NEVER) {
             // A pod that has to leave keeps voting until the leader has removed it.
             return new Step.Wait("");
         }
-        // Without a size, the release or its namespace may be gone.
-        if (known == null
-                || known.wanted() == 0
+        // Stop at once if waiting cannot help. If the size is unknown, the Helm release or its
+        // namespace may have been deleted.
+        if (knownSize == null
+                || knownSize.wanted() == 0
                 || leaderlessNanos > LEADERLESS_NANOS_MAX
                 || !new Safety(survey).isWorthStaying()) {
             mayStop.complete(null);
             return new Step.Wait("");
         }
+        // The steward takes this step once the others keep a quorum, and then calls ended().
         return new Step.Stop();
     }
 
@@ -135,7 +140,7 @@ public final class PodShutdownGuard implements Reconciler {
 
     @Override
     public void waits(String reason, long now) {
-        surveyAt = now + (removalDueAt == NEVER ? PAUSE_NANOS : REMOVAL_PAUSE_NANOS);
+        surveyAt = now + (removalDeadline == NEVER ? PAUSE_NANOS : REMOVAL_PAUSE_NANOS);
         neededForQuorum.because(
                 reason.isEmpty() ? "" : reason + "; see \"Upgrades\" in docs/operate/helm.md");
     }

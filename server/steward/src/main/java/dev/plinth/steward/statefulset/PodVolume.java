@@ -32,22 +32,26 @@ final class PodVolume {
     }
 
     /**
-     * Call this before the ConfigMap names the new cluster. If the pod stops before it has a log,
-     * it can then tell that cluster from one whose data is lost.
+     * Stores the token of the cluster that this pod founds. Call this before the ConfigMap names
+     * the new cluster. If the pod stops before it has a log, it can then tell that cluster from one
+     * whose data is lost.
      */
     void beginFounding(String token) throws IOException, StartException {
         dir.prepare();
         founding.set(token);
     }
 
-    /** Call this when the log exists, and before anything is acknowledged. */
+    /**
+     * Deletes the founding token. Call this when the log exists, and before anything is
+     * acknowledged.
+     */
     void endFounding() throws IOException {
         founding.clear();
     }
 
     /**
      * Makes room for a new member, with one atomic rename. Only the latest former member's files
-     * are kept, or the volume would fill up.
+     * are kept, because the volume would otherwise fill up.
      */
     void putFilesAside() throws IOException, StartException {
         if (!hasFiles()) {

@@ -9,9 +9,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides on the leader's next change, so that each pod of the replicas' StatefulSet has a learner.
- * The rules recognize a replica by its URL, so they never mistake it for a pod that should vote,
- * even if it has never responded. They leave a replica alone once an operator has promoted it.
+ * Decides on the leader's next change, so that each pod of the second StatefulSet runs a replica,
+ * which is a learner that serves clients. The rules recognize a replica by its URL, so they never
+ * mistake it for a pod that should vote, even if it has never responded. They leave a replica alone
+ * once an operator has promoted it.
  */
 record ReplicaRules(SetState set, Survey survey) {
     static final String NO_ROOM = "--max-learners must leave room for a new voter";
@@ -34,9 +35,9 @@ record ReplicaRules(SetState set, Survey survey) {
         }
         List<Integer> taken = members.stream().map(names::replicaOf).toList();
         List<Integer> vacant = pods.stream().filter(pod -> !taken.contains(pod)).toList();
-        Step.AddLearner add = set.admit(vacant, survey);
+        Step.AddLearner add = set.stepToAdd(vacant, survey);
         if (add == null) {
-            return set.await(vacant);
+            return set.stepToWaitFor(vacant);
         }
         String obstacle = obstacleToAdding();
         return obstacle == null
@@ -45,8 +46,9 @@ record ReplicaRules(SetState set, Survey survey) {
     }
 
     /**
-     * Each member checks its own limit of learners when it applies a change. During an update,
-     * members with different limits would disagree about who was added.
+     * Returns why no replica may be added now; null if one may. All voters' pods must have the same
+     * {@code --max-learners}, because each member checks its own limit of learners when it applies
+     * a change. During an update, members with different limits would disagree about who was added.
      */
     private @Nullable String obstacleToAdding() {
         long learnersMax = survey.here().own().learnersMax();
@@ -63,6 +65,7 @@ record ReplicaRules(SetState set, Survey survey) {
             }
         }
         long learners = survey.here().members().stream().filter(ClusterMember::isLearner).count();
+        // After the new replica, one place must stay free, because a new voter begins as a learner.
         return learners + 1 < learnersMax ? null : NO_ROOM;
     }
 }

@@ -7,7 +7,7 @@ package dev.plinth.steward.statefulset;
  * @param present the field {@code status.replicas}, which includes pods that are being deleted
  */
 public record SetSize(int wanted, int present) {
-    /** The pods below this ordinal exist or will soon exist. */
+    /** Returns how many pods, counted from ordinal 0, exist or will soon exist. */
     int span() {
         return Math.max(wanted, present);
     }

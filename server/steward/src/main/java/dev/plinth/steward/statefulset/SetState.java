@@ -53,7 +53,7 @@ record SetState(
      * @param podCount the pods from ordinal 0 to below this number are expected to report
      * @return a reason to wait; null if all have reported
      */
-    @Nullable String silence(int podCount, Reports reports) {
+    @Nullable String describeSilentPods(int podCount, Reports reports) {
         List<String> silent =
                 IntStream.range(0, podCount)
                         .filter(pod -> pod != names.own())
@@ -70,12 +70,13 @@ record SetState(
      *
      * @param vacant the numbers of the pods that have no member
      */
-    Step.@Nullable AddLearner admit(List<Integer> vacant, Survey survey) {
+    Step.@Nullable AddLearner stepToAdd(List<Integer> vacant, Survey survey) {
         for (int pod : vacant) {
             long id =
                     switch (report(pod, survey.reports())) {
                         case Report.Waiting waiting -> waiting.wantedId();
-                        // The member that began its repair may be gone.
+                        // The member that removed this pod's member for a repair, and would add it
+                        // again, may be gone.
                         case Report.Damaged damaged -> damaged.wantedId();
                         case null, default -> 0;
                     };
@@ -88,9 +89,8 @@ record SetState(
 
     /**
      * Returns the step to take if none of these pods asks to join. Its reason names the first one.
-     * This method does not block.
      */
-    Step.Wait await(List<Integer> vacant) {
+    Step.Wait stepToWaitFor(List<Integer> vacant) {
         return new Step.Wait(
                 vacant.isEmpty() ? "" : names.name(vacant.getFirst()) + " has not asked to join");
     }

@@ -7,12 +7,15 @@ import java.util.List;
 /**
  * Decides what a pod without a member does. It joins once the cluster lists the id that it wants.
  *
- * <p>Silence proves nothing, so no timeout ever founds a cluster. Pod 0 founds one only if the set
- * has never had one, and all other pods have reported that their volumes are empty.
+ * <p>A pod that does not respond may have data, so no timeout ever leads to a new cluster. Pod 0
+ * founds one only if the set has never had one, and all other pods have reported that their volumes
+ * are empty.
  *
- * @param claim the id of the cluster that this pod was founding when it last stopped, or empty
+ * @param own this pod's report, with the id that it wants
+ * @param foundingClusterId the id of the cluster that this pod was founding when it last stopped,
+ *     or empty
  */
-record StartRules(Report.Waiting own, String claim, SetState set, Reports reports) {
+record StartRules(Report.Waiting own, String foundingClusterId, SetState set, Reports reports) {
     sealed interface Verdict {}
 
     /**
@@ -23,7 +26,10 @@ record StartRules(Report.Waiting own, String claim, SetState set, Reports report
     /** The pod should start as a member of the cluster that another pod's report describes. */
     record Join(Report.Running cluster) implements Verdict {}
 
-    /** The wanted id was added and removed before this pod noticed. */
+    /**
+     * The pod should choose a new id, because the wanted one was added and removed before it
+     * noticed.
+     */
     record ChooseAnotherId() implements Verdict {}
 
     record Wait(String reason) implements Verdict {}
@@ -55,24 +61,25 @@ record StartRules(Report.Waiting own, String claim, SetState set, Reports report
                         : "the cluster has no leader; the log of a running member says why");
     }
 
+    /** Decides for the case that no pod has reported a running member. */
     private Verdict withoutCluster(SetSize size, ClusterRecord record) {
         PodNames names = set.names();
-        String silence = set.silence(size.span(), reports);
+        String silence = set.describeSilentPods(size.span(), reports);
         if (silence != null) {
             return new Wait(silence);
         }
-        if (record.excludes(claim)) {
+        if (record.excludes(foundingClusterId)) {
             return new Wait(
                     ("no pod has a member of cluster %s, which ConfigMap %s names; see \"Lost"
                                     + " volumes\" in docs/operate/helm.md")
                             .formatted(record.clusterId(), names.recordName()));
         }
-        if (own.hasFiles() && claim.isEmpty()) {
-            return hasOldFiles(names.name(names.own()));
+        if (own.hasFiles() && foundingClusterId.isEmpty()) {
+            return waitBecauseOfOldFiles(names.name(names.own()));
         }
         for (var pod : reports.byUrl().entrySet()) {
             if (pod.getValue() instanceof Report.Waiting other && other.hasFiles()) {
-                return hasOldFiles(names.name(pod.getKey()));
+                return waitBecauseOfOldFiles(names.name(pod.getKey()));
             }
         }
         return names.own() == 0
@@ -80,7 +87,7 @@ record StartRules(Report.Waiting own, String claim, SetState set, Reports report
                 : new Wait(names.name(0) + " has not founded the cluster yet");
     }
 
-    private static Verdict hasOldFiles(String pod) {
+    private static Verdict waitBecauseOfOldFiles(String pod) {
         return new Wait(
                 "the volume of %s has data of an earlier cluster; delete it to found a new one"
                         .formatted(pod));

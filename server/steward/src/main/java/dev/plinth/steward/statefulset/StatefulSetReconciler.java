@@ -31,9 +31,9 @@ public final class StatefulSetReconciler implements Reconciler {
     private final LoggedCondition blocked;
     private final LoggedCondition leaderless;
 
-    // The requests of prepare() write these, and the steward waits for them.
+    // The background task of prepare() writes these two fields, while the steward waits for it.
     private volatile SetState set;
-    private volatile long recordAt;
+    private volatile long recordCheckAt;
 
     private long surveyAt = BUSY_NANOS;
 
@@ -46,7 +46,8 @@ public final class StatefulSetReconciler implements Reconciler {
                 LoggedCondition.forOperator(
                         "the members do not match the StatefulSet yet", pod.log::warn);
         this.leaderless = new LoggedCondition("the cluster has no leader", pod.log::warn);
-        this.set = new SetState(pod.names, null, null, null);
+        this.set =
+                new SetState(pod.names, /* size= */ null, /* record= */ null, /* replicas= */ null);
     }
 
     @Override
@@ -55,7 +56,9 @@ public final class StatefulSetReconciler implements Reconciler {
             leaderless.because("");
         }
         if (!here.own().isLeader()) {
-            recordAt = 0;
+            // Check the ConfigMap as soon as this member leads, and clear the leader's reasons to
+            // wait.
+            recordCheckAt = 0;
             waits("", now);
         }
         return now >= surveyAt && !pod.hasEnded() && (here.own().isLeader() || !here.hasLeader());
@@ -77,13 +80,20 @@ public final class StatefulSetReconciler implements Reconciler {
         });
     }
 
+    /**
+     * Reads the sizes of both StatefulSets, after it has updated the ConfigMap if that is due. The
+     * sizes stay unknown unless the ConfigMap is known to name this cluster.
+     */
     private SetState readAsLeader(long clusterId, long now) {
         SetSize size =
-                now < recordAt || updateRecord(MemberIds.text(clusterId), now)
+                now < recordCheckAt || updateRecord(MemberIds.text(clusterId), now)
                         ? pod.kubernetes.size()
                         : null;
         return new SetState(
-                pod.names, size, null, size == null ? null : pod.kubernetes.replicaCount());
+                pod.names,
+                size,
+                /* record= */ null,
+                size == null ? null : pod.kubernetes.replicaCount());
     }
 
     /**
@@ -97,13 +107,14 @@ public final class StatefulSetReconciler implements Reconciler {
             pod.failBesideOtherCluster(id, record, ends);
             return false;
         }
-        if (record == null || !pod.kubernetes.replace(record, new ClusterRecord(id, ""))) {
+        if (record == null
+                || !pod.kubernetes.replace(record, new ClusterRecord(id, /* recoverFrom= */ ""))) {
             return false;
         }
         if (record.clusterId().isEmpty()) {
             pod.log.info("recorded the cluster in its ConfigMap", "cluster-id", id);
         }
-        recordAt = now + RECORD_NANOS;
+        recordCheckAt = now + RECORD_NANOS;
         return true;
     }
 
@@ -128,6 +139,7 @@ public final class StatefulSetReconciler implements Reconciler {
         return step;
     }
 
+    /** Whether a pod waits for a member, or a running pod has yet to be promoted or removed. */
     private boolean isChangeUnderWay(Survey survey, SetSize size) {
         return survey.reports().byUrl().values().stream().anyMatch(Report.Waiting.class::isInstance)
                 || survey.here().others().stream()
@@ -146,11 +158,14 @@ public final class StatefulSetReconciler implements Reconciler {
                 ends.startAgain(/* isRepair= */ false);
             }
             case LeaderlessRules.Recover(ClusterRecord record) -> {
-                // The request is withdrawn first, so that it takes effect at most once.
+                // The operator's request is cleared from the ConfigMap first, so that it takes
+                // effect at most once.
                 var _ =
                         pod.inBackground(() ->
                                         pod.kubernetes.replace(
-                                                record, new ClusterRecord(record.clusterId(), "")))
+                                                record,
+                                                new ClusterRecord(
+                                                        record.clusterId(), /* recoverFrom= */ "")))
                                 .thenAccept(isWithdrawn -> {
                                     if (isWithdrawn) {
                                         pod.recover(ends);

@@ -10,19 +10,23 @@ import java.util.Locale;
  * @param quotaBytes negative if there is no limit
  */
 public record DatabaseSpace(long fileBytes, long usedBytes, long quotaBytes) {
+    /** A database has room while its file takes less than this share of the quota. */
     public static final int ROOM_PERCENT = 95;
 
-    /** Whether enough writes would be accepted to make it worth allowing them again. */
+    /** Whether the file is so far below the quota that it is worth lifting a NOSPACE alarm. */
     public boolean hasRoom() {
         return percentOfQuota(fileBytes) < ROOM_PERCENT;
     }
 
-    /** What a defragmentation gives back. It leaves a tenth of the used size free. */
+    /**
+     * Estimates by how much a defragmentation would shrink the file. A defragmentation leaves free
+     * pages of a tenth of the used size.
+     */
     public long reclaimableBytes() {
         return Math.max(0, fileBytes - usedBytes - usedBytes / 10);
     }
 
-    /** Returns 0 if there is no quota. */
+    /** Returns {@code bytes} as a percentage of the quota; 0 if there is no quota. */
     public double percentOfQuota(long bytes) {
         return quotaBytes <= 0 ? 0 : 100.0 * bytes / quotaBytes;
     }

@@ -12,10 +12,13 @@ import org.jspecify.annotations.Nullable;
  * The state of a member and of its cluster at one moment, as far as the member knows it without
  * asking the others. The steward's rules call it {@code here}.
  *
- * @param own its report, without what its steward adds
- * @param connectedNanos for how long each other member has been connected; lacks those that are not
- * @param storedIndexes how far each member has stored the log; only a leader knows that of others
- * @param compactedRevision the last compaction that has finished; at most 0 if there is none
+ * @param own the member's own report, without the parts that its steward and autopilot add
+ * @param connectedNanos by member ID, for how long each other member has been connected. A
+ *     disconnected member has no entry
+ * @param storedIndexes by member ID, how far each member has stored the log. A follower only knows
+ *     its own index
+ * @param compactedRevision the revision of the last compaction that has finished; at most 0 if
+ *     there is none
  * @param isPaused whether this member has applied a pause of the autopilot
  * @param syncs how often the log was synced since the start
  * @param syncsNanos how long all those syncs took
@@ -36,7 +39,7 @@ public record LocalState(
         return own.memberId();
     }
 
-    /** Returns 0 if there is none. */
+    /** Returns the leader's ID; 0 if this member knows no leader. */
     public long leaderId() {
         return own.leaderId();
     }
@@ -70,17 +73,18 @@ public record LocalState(
 
     /**
      * Whether this member leads, or is connected to its leader. The leader's ID is not enough: a
-     * new member keeps that of a failed leader until it knows that it is a learner.
+     * new member keeps the ID of a failed leader until it knows that it is a learner.
      */
     public boolean hasLeader() {
-        return own.isLeader() || isConnectedFor(leaderId(), 0);
+        return own.isLeader() || isConnectedFor(leaderId(), /* nanos= */ 0);
     }
 
+    /** Whether a member is connected now, and has been for at least {@code nanos}. */
     public boolean isConnectedFor(long id, long nanos) {
         return connectedNanos.getOrDefault(id, -1L) >= nanos;
     }
 
-    /** The members that have raised an alarm. */
+    /** Returns the IDs of the members that the active alarms of this type name. */
     public List<Long> alarmed(AlarmType type) {
         return alarms.stream()
                 .filter(alarm -> alarm.getAlarm() == type)
@@ -88,7 +92,10 @@ public record LocalState(
                 .toList();
     }
 
-    /** Whether a member may have wrong keys: CORRUPT names it, or cannot tell who is wrong. */
+    /**
+     * Whether a member may have wrong keys, because a CORRUPT alarm names it or member 0. An alarm
+     * for member 0 means that it is unknown which member is wrong.
+     */
     public boolean suspects(long id) {
         return alarmed(AlarmType.CORRUPT).stream().anyMatch(named -> named == id || named == 0);
     }

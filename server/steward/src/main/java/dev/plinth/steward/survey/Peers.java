@@ -4,12 +4,12 @@ import dev.plinth.server.replication.peer.endpoints.PeerRoute;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Sends requests to peer ports. Any thread; nothing blocks. */
+/** Sends HTTP requests to the peer ports of other members. Any thread; nothing blocks. */
 public interface Peers {
     /**
      * A complete response.
      *
-     * @param clusterId the header that names the cluster; empty if there is none
+     * @param clusterId the value of the header with the cluster's ID; empty if there is none
      */
     record Response(int status, String text, String clusterId) {
         public Response(int status, String text) {

@@ -24,7 +24,7 @@ public sealed interface Report {
      * A process that asks for a new id because its files are damaged. If the cluster refuses, its
      * member may run again.
      *
-     * @param wantedId 0 from release 0.3.0, which takes any
+     * @param wantedId the new id; 0 from release 0.3.0, which accepts any id
      */
     record Damaged(long wantedId) implements Report {}
 
@@ -43,10 +43,11 @@ public sealed interface Report {
      * @param index the highest index that it knows to be committed
      * @param members the members, as far as it has applied the log
      * @param removed the ids whose removal is durable in its log
-     * @param pilot null without {@code --autopilot}
-     * @param stored by member, an index up to which it has stored the log. A leader knows that of
-     *     all members, and a follower of itself. Empty from release 0.4.0
-     * @param waits the repairs and changes that it holds back, and why, for people
+     * @param learnersMax its {@code --max-learners}
+     * @param pilot the autopilot's part of the report; null without {@code --autopilot}
+     * @param stored by member, an index up to which it has stored the log. A leader lists all
+     *     members, and a follower only itself. Empty in a report of release 0.4.0 or older
+     * @param waits the repairs and changes that it holds back, and why, as text for the operator
      */
     record Running(
             long clusterId,
@@ -61,7 +62,7 @@ public sealed interface Report {
             Map<Long, Long> stored,
             List<String> waits)
             implements Report {
-        /** A report without what {@link #telling} adds. */
+        /** Creates a report whose {@code stored} and {@code waits} are empty. */
         public Running(
                 long clusterId,
                 long memberId,
@@ -86,8 +87,8 @@ public sealed interface Report {
                     List.of());
         }
 
-        /** Returns this report with what is stored, and with what waits. */
-        public Running telling(Map<Long, Long> newStored, List<String> newWaits) {
+        /** Returns a copy of this report in which {@code stored} and {@code waits} are replaced. */
+        public Running withStoredAndWaits(Map<Long, Long> newStored, List<String> newWaits) {
             return new Running(
                     clusterId,
                     memberId,
@@ -114,7 +115,7 @@ public sealed interface Report {
             return members.stream().filter(member -> !member.isLearner()).toList();
         }
 
-        /** Returns this report with more flags, and with what the autopilot says. */
+        /** Returns a copy of this report with further flags, and with the autopilot's part. */
         public Running with(Set<Flag> more, @Nullable Pilot newPilot) {
             Set<Flag> all = EnumSet.noneOf(Flag.class);
             all.addAll(flags);
@@ -148,7 +149,7 @@ public sealed interface Report {
         WANTS_VOTE,
         /** Its steward takes a step, or is about to. */
         BUSY,
-        /** That step changes the members or the leader. */
+        /** Its steward's current step changes the members or the leader. */
         CHANGING,
         /** It has applied the log up to its commit index, and has no CORRUPT alarm. */
         SUSPECTS_NOBODY,
@@ -162,7 +163,7 @@ public sealed interface Report {
      * @param hasRoom whether its database is far enough below the quota to end a NOSPACE alarm
      * @param priority its {@code --leader-priority}
      * @param syncNanos how long a sync of its log typically takes; 0 if unknown
-     * @param notes what it does and holds back, for people
+     * @param notes what it does and holds back, as text for the operator
      */
     record Pilot(
             long memberId,

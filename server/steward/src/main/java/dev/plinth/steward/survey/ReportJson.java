@@ -21,10 +21,14 @@ import org.jspecify.annotations.Nullable;
  * the pod's, so each release reads the other's. Readers ignore unknown fields.
  */
 public final class ReportJson {
-    /** The field for what {@link PeerRoute#REPAIR} says as plain text. */
+    /**
+     * The field for what a process asks of the cluster: {@link #REJOIN}, or {@code vote} from a
+     * repaired learner of release 0.3.0. That release sends the word as plain text at {@link
+     * PeerRoute#REPAIR}.
+     */
     static final String WISH = "wish";
 
-    /** The wish of a damaged member. */
+    /** The wish of a damaged member: to be removed, and added again with a new id. */
     public static final String REJOIN = "rejoin";
 
     private ReportJson() {}
@@ -32,7 +36,8 @@ public final class ReportJson {
     /**
      * Writes a report.
      *
-     * @param podUrl a pod names its URL, because an outdated DNS record may lead to another pod
+     * @param podUrl this pod's own URL; null outside a StatefulSet. The reader checks it, because
+     *     an outdated DNS record may lead to another pod
      */
     public static JsonObject write(Report report, @Nullable String podUrl) {
         JsonObject json = new JsonObject();
@@ -56,6 +61,7 @@ public final class ReportJson {
 
     private static void write(Report.Running report, JsonObject json) {
         json.addProperty("clusterId", MemberIds.text(report.clusterId()));
+        // The two reports of release 0.3.0 have different names for the ID.
         json.addProperty("memberId", MemberIds.text(report.memberId()));
         json.addProperty("member", MemberIds.text(report.memberId()));
         json.addProperty("leader", MemberIds.text(report.leaderId()));
@@ -105,7 +111,7 @@ public final class ReportJson {
     /**
      * Reads the report of the process at a URL.
      *
-     * @throws RuntimeException if it is none, or that of another pod
+     * @throws RuntimeException if the JSON is no report, or is the report of another pod
      */
     static Report read(JsonObject json, String url) {
         if (json.has("url") && !json.get("url").getAsString().equals(url)) {
@@ -115,11 +121,12 @@ public final class ReportJson {
         if (wish.equals(REJOIN)) {
             return new Report.Damaged(id(json, "wantedId"));
         }
-        // Raft uses 0 for "no member".
+        // A missing field is read as 0, which is never the id of a member.
         if (id(json, "wantedId") != 0) {
             return new Report.Waiting(id(json, "wantedId"), json.get("hasFiles").getAsBoolean());
         }
         boolean wantsVote = wish.equals("vote");
+        // The process has reported nothing, or only its wish for a vote.
         if (json.size() == (wantsVote ? 1 : 0)) {
             return new Report.Foreign(wantsVote);
         }

@@ -17,14 +17,17 @@ import org.jspecify.annotations.Nullable;
  * The reports that other processes have given at their peer URLs, and the methods that collect
  * them.
  *
- * @param byUrl sorted, so that a reason does not waver. It lacks the URLs at which nobody has
- *     responded with a report
+ * @param byUrl the reports, sorted by URL so that a logged reason names the same member each time.
+ *     The map lacks the URLs at which nobody has responded with a report
  */
 public record Reports(Map<String, Report> byUrl) {
     /** How long one request waits. */
     public static final long TIMEOUT_NANOS = 2_000_000_000L;
 
-    /** Release 0.3.0 has a route for each feature, and each reports a part. */
+    /**
+     * The routes of release 0.3.0. It has one for each feature, and each gives a part of the
+     * report.
+     */
     private static final List<PeerRoute> EARLIER_ROUTES =
             List.of(PeerRoute.POD, PeerRoute.AUTOPILOT, PeerRoute.REPAIR);
 
@@ -36,7 +39,8 @@ public record Reports(Map<String, Report> byUrl) {
                                 .distinct()
                                 .map(url -> ask(peers, url).thenAccept(it -> reports.put(url, it)))
                                 .toArray(CompletableFuture<?>[]::new))
-                // The rules name the members that are silent, and TLS logs its own failures.
+                // A failed request only leaves its URL out, and needs no log line: the rules name
+                // the silent members, and TLS logs its own failures.
                 .handle((_, _) -> new Reports(reports));
     }
 
@@ -49,7 +53,7 @@ public record Reports(Map<String, Report> byUrl) {
             Peers peers, Collection<String> urls, Report.Running own) {
         return ask(peers, urls)
                 .thenCompose(first -> {
-                    List<String> later =
+                    List<String> laterUrls =
                             first.running().stream()
                                     .filter(other -> other.clusterId() == own.clusterId())
                                     .flatMap(other -> other.members().stream())
@@ -58,18 +62,18 @@ public record Reports(Map<String, Report> byUrl) {
                                     .flatMap(member -> member.peerUrls().stream())
                                     .filter(url -> !urls.contains(url))
                                     .toList();
-                    return ask(peers, later).thenApply(first::and);
+                    return ask(peers, laterUrls).thenApply(first::mergedWith);
                 });
     }
 
-    private Reports and(Reports more) {
+    private Reports mergedWith(Reports more) {
         Map<String, Report> all = new TreeMap<>(byUrl);
         all.putAll(more.byUrl);
         return new Reports(all);
     }
 
     private static CompletableFuture<Report> ask(Peers peers, String url) {
-        return peers.send(url, PeerRoute.STATE, null, TIMEOUT_NANOS)
+        return peers.send(url, PeerRoute.STATE, /* body= */ null, TIMEOUT_NANOS)
                 .thenCompose(response ->
                         response.status() == 200
                                 ? CompletableFuture.completedFuture(object(response.text()))
@@ -81,7 +85,9 @@ public record Reports(Map<String, Report> byUrl) {
      * Asks at the routes of release 0.3.0, and merges their responses. For an etcd, the result is
      * empty.
      *
-     * @param isServing whether the process runs a member. If not, it must say why
+     * @param isServing whether the process is known to run a member, because it has responded with
+     *     404 at the current route. If not, the result fails unless one of the old routes gives a
+     *     report
      */
     private static CompletableFuture<JsonObject> askEarlierRelease(
             Peers peers, String url, boolean isServing) {
@@ -89,9 +95,10 @@ public record Reports(Map<String, Report> byUrl) {
         for (PeerRoute route : EARLIER_ROUTES) {
             all =
                     all.thenCombine(
-                            peers.send(url, route, null, TIMEOUT_NANOS),
+                            peers.send(url, route, /* body= */ null, TIMEOUT_NANOS),
                             (json, part) -> {
                                 if (part.status() == 200 && route == PeerRoute.REPAIR) {
+                                    // This route responds with one word instead of JSON.
                                     json.addProperty(ReportJson.WISH, part.text());
                                 } else if (part.status() == 200) {
                                     json.asMap().putAll(object(part.text()).asMap());

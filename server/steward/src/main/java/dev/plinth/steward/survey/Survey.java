@@ -9,22 +9,25 @@ import java.util.stream.Stream;
  * The facts from which the steward's rules decide: this member's own state, and the reports that it
  * has just collected from the others.
  *
- * @param here this member's state from before the others were asked, so each member in it is older
- *     than its report
+ * @param here this member's state from before the others were asked. So each member that it lists
+ *     was added before that member's report was made
  * @param hasQuorum whether a linearizable read passed first. This member has then applied all that
  *     was committed when the survey began
- * @param recentIndex what a sound member must have stored. Before a step, that is an entry which
- *     did not exist in the first survey. Otherwise it is what was committed between half an
- *     election timeout and a whole one ago
+ * @param recentIndex the log index that a member must have stored to count as working. A step needs
+ *     two surveys, and in the second one this is an index that did not exist in the first.
+ *     Otherwise it is the index that was committed between half an election timeout and a whole one
+ *     ago
  */
 public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Reports reports) {
 
     /**
-     * Returns the leader's report if that is complete, and otherwise this member's own. The
-     * leader's is preferred, since a stalled member misses later changes.
+     * Returns the report with the newest list of members: the leader's if that is complete, and
+     * otherwise this member's own. A member that damage has stalled applies no entries, and so
+     * misses later changes of the membership.
      */
     public Report.Running newestView() {
         return reports.running().stream()
+                // Only an incomplete report, of release 0.3.0, has 0 as learnersMax.
                 .filter(other -> other.isLeader() && other.learnersMax() > 0)
                 .filter(other -> other.clusterId() == here.own().clusterId())
                 .findFirst()
@@ -39,7 +42,10 @@ public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Repor
                 view.members().stream().filter(each -> here.member(each.id()) == null));
     }
 
-    /** The reports of the other members, in a fixed order so that a reason does not waver. */
+    /**
+     * The reports of the other members, in a fixed order so that a logged reason names the same
+     * member each time.
+     */
     public Stream<Report.Running> others() {
         return members()
                 .filter(each -> each.id() != here.selfId())
@@ -66,9 +72,10 @@ public record Survey(LocalState here, boolean hasQuorum, long recentIndex, Repor
     }
 
     /**
-     * How far a member has stored the log, by its own word or by a leader's. A commit index proves
-     * nothing, since it rises without a disk. Empty if nobody tells, which happens for an etcd, or
-     * for release 0.4.0 without the autopilot, under a leader that is one of these too.
+     * How far a member has stored the log, according to its own report or a leader's. A commit
+     * index proves nothing, since it rises without a disk. Empty if no report has the index. That
+     * happens if the member runs etcd, or release 0.4.0 without the autopilot, and the leader runs
+     * etcd or release 0.4.0 too.
      */
     public OptionalLong storedIndex(long id) {
         Stream<Long> stored =

@@ -76,7 +76,7 @@ class RepairsTest {
                         1,
                         isOwn ? Set.of(Report.Flag.DAMAGED) : Set.of(),
                         null)
-                .telling(Map.of(id, id == hungId ? 10 : index), List.of());
+                .withStoredAndWaits(Map.of(id, id == hungId ? 10 : index), List.of());
     }
 
     private CompletableFuture<Peers.Response> send(

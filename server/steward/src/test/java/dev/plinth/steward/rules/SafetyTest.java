@@ -167,7 +167,7 @@ class SafetyTest {
                 "url1",
                 (_, it) ->
                         it instanceof Report.Running leader
-                                ? leader.telling(storedAtLeader, List.of())
+                                ? leader.withStoredAndWaits(storedAtLeader, List.of())
                                 : it);
         LocalState follower =
                 new LocalState(

@@ -26,17 +26,20 @@ import java.util.function.Function;
 /**
  * Finds the data of each keyspace in a continuous backup, for a restore of the whole cluster.
  *
- * <p>A keyspace's folder in the backup may hold histories of several raft groups, because a
- * keyspace gets a new cluster ID whenever it is restored or created again. This class takes the
- * group that the restored catalog names. So its choice stays the same when members that were
- * restored earlier already add to the backup.
+ * <p>A <em>history</em> is a series of copies and changes without a gap, and an {@link Extent}
+ * describes one. A keyspace's folder in the backup may hold histories of several raft groups,
+ * because a keyspace gets a new cluster ID whenever it is restored or created again. This class
+ * takes the group that the restored catalog names. So its choice stays the same when members that
+ * were restored earlier already add to the backup.
  *
  * @param target the backup of the main store, which has the keyspaces' backups in subfolders
- * @param archives opens a folder of the target with the backup's keys
- * @param goal the newest state, or a time
+ * @param archives opens a folder of the target, with the backup's encryption keys
+ * @param goal the state to restore: the newest one, or that at a time
  * @param reached the restored state of the main store
- * @param gapEndMillis see {@link #gapEndMillis(HistoryChoice, RestoreGoal, Moment)}
- * @param fromFlags see {@link KeyspaceSource#fromFlags}
+ * @param gapEndMillis the end of the period after that state for which the main store's backup has
+ *     no data; see {@link #gapEndMillis(HistoryChoice, RestoreGoal, Moment)}
+ * @param fromFlags the value of {@code --from} and the further flags that read this backup, for
+ *     advice in messages
  */
 public record BackupKeyspaces(
         Disk disk,
@@ -74,10 +77,12 @@ public record BackupKeyspaces(
             return Long.MIN_VALUE;
         }
         long end = Long.MAX_VALUE;
-        for (Extent each : main.named("")) {
+        // An empty name selects all histories. One without a first moment cannot be restored.
+        for (Extent each : main.named(/* name= */ "")) {
             long start = HistoryChoice.start(each).millis();
             if (each.first() != null && start > reached.millis()) {
-                // The keyspaces of a restored cluster may begin their histories first.
+                // End the gap a little earlier, because the keyspaces of a restored cluster may
+                // begin their histories before its main store does.
                 end = Math.min(end, start - Moment.SKEW_MILLIS);
             }
         }
@@ -92,12 +97,16 @@ public record BackupKeyspaces(
         String id = MemberIds.text(keyspace.clusterId());
         try {
             HistoryChoice choice = new HistoryChoice(archive);
-            Extent newest = choice.named("").getLast();
+            Extent newest = choice.named(/* name= */ "").getLast();
+            // The highest revision comes from all histories of this keyspace, including those from
+            // before and after its restores. The data comes only from the group with this ID.
             choice.keepKeyspace(id);
             long highest = choice.highestRevision();
             choice.keepGroup(id);
+            // The history of an idle keyspace ends with its last change, which may be before the
+            // goal.
             choice.allowIdleEnd();
-            Extent chosen = choice.choose("", goal, observer::warn);
+            Extent chosen = choice.choose(/* name= */ "", goal, observer::warn);
             if (!newest.cluster().equals(id) && beginsAfterState(newest) && isInGap(newest)) {
                 observer.warn(
                         "it was restored or created again after the main store's backup ends, and this takes the content"
@@ -120,6 +129,7 @@ public record BackupKeyspaces(
         return HistoryChoice.start(extent).millis() >= reached.millis() - Moment.SKEW_MILLIS;
     }
 
+    /** Whether a history that begins after the restored state begins before the end of the gap. */
     private boolean isInGap(Extent extent) throws IOException {
         return HistoryChoice.start(extent).millis() < gapEndMillis;
     }
@@ -132,6 +142,7 @@ public record BackupKeyspaces(
     private static LackingException lacking(WatchedTarget folder, Exception cause)
             throws IOException {
         folder.requireNoFailure();
+        // Replace control characters other than line breaks, because the text is printed.
         return new LackingException(Failures.text(cause).replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
     }
 
@@ -145,7 +156,8 @@ public record BackupKeyspaces(
             }
             WatchedTarget folder = new WatchedTarget(target.within(FOLDER + "/" + name));
             try {
-                Extent newest = new HistoryChoice(archives.apply(folder)).named("").getLast();
+                Extent newest =
+                        new HistoryChoice(archives.apply(folder)).named(/* name= */ "").getLast();
                 if (isLater(newest, restored)) {
                     (isInGap(newest) ? lost : excluded).add(name);
                 }

@@ -32,14 +32,19 @@ import org.jspecify.annotations.Nullable;
  * Builds a new database file from a continuous backup. {@link BackupReplay} reads the backup, and
  * passes each row, which is a key and a value of a bucket, to this class.
  *
- * <p>A compaction arrives as a mark in bucket {@code meta}. To delete the compacted history, this
- * class opens a store on the file, which finishes the compaction as it would after a crash. The
- * store must first index all keys, so this happens only when the file has doubled, and at the end.
+ * <p>A compaction arrives only as its scheduled revision in the bucket {@code meta}. To delete the
+ * compacted history, this class opens a store on the file, which finishes the compaction as it
+ * would after a crash. The store must first index all keys, so this happens only when the file has
+ * doubled, and at the end.
  */
 public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseable {
-    private static final double FILL_PERCENT = 0.9;
+    private static final double PAGE_FILL_SHARE = 0.9;
     private static final long COMPACT_BYTES_MIN = 512L << 20;
-    private static final StoreOptions AT_FULL_SPEED = new StoreOptions(1000, 0, 64 << 20);
+    private static final StoreOptions AT_FULL_SPEED =
+            new StoreOptions(
+                    /* compactionBatchLimit= */ 1000,
+                    /* compactionPauseNanos= */ 0,
+                    /* restoreBytesMax= */ 64 << 20);
 
     private final Disk disk;
     private final Path file;
@@ -79,12 +84,15 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
         }
     }
 
+    /**
+     * Returns a bucket of the open write transaction. Begins a transaction first if there is none.
+     */
     private Bucket bucket(SchemaBucket wanted) {
         if (write == null) {
             write = database().beginWrite();
             for (SchemaBucket each : SchemaBucket.values()) {
                 Bucket bucket = write.createBucketIfMissing(each.nameBytes());
-                bucket.setFillPercent(FILL_PERCENT);
+                bucket.setFillPercent(PAGE_FILL_SHARE);
                 buckets.put(each, bucket);
             }
         }
@@ -98,11 +106,16 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
         return database;
     }
 
+    /**
+     * Commits the rows so far. The replay calls this after each object of the backup. A compaction
+     * is only possible if {@code isComplete}, which means that the rows form a state that the
+     * cluster had.
+     */
     @Override
     public void pause(boolean isComplete) {
         commit();
         if (isComplete && database().stats().inUseBytes() >= compactAtBytes) {
-            compact();
+            compactIfDue();
             compactAtBytes = Math.max(COMPACT_BYTES_MIN, 2 * database().stats().inUseBytes());
         }
     }
@@ -125,7 +138,7 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
                         MetaKeys.consistentIndex(),
                         ByteBuffer.allocate(Long.BYTES).putLong(reached.index()).array());
         commit();
-        compact();
+        compactIfDue();
         database().checkpoint();
         close();
         if (hasFreePages) {
@@ -134,7 +147,7 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
         }
     }
 
-    private void compact() {
+    private void compactIfDue() {
         if (!database().view(DatabaseBuilder::isCompactionDue)) {
             return;
         }
@@ -145,10 +158,12 @@ public final class DatabaseBuilder implements BackupReplay.Receiver, AutoCloseab
                                 backend,
                                 Lessor.recover(backend, LessorOptions.DEFAULT),
                                 AT_FULL_SPEED)) {
+            // The backend now owns the database and closes it. database() will open it again.
             database = null;
             CompletableFuture<Void> done = store.compactionBarrier().toCompletableFuture();
+            // The compactor has no thread here, so run its steps on this one.
             while (!done.isDone()) {
-                store.compactor().doWork(0);
+                store.compactor().doWork(/* nowNanos= */ 0);
             }
         }
     }

@@ -25,7 +25,9 @@ public interface KeyspaceSource {
                 }
             };
 
-    /** The source lacks a keyspace or has it damaged, so that another attempt cannot help. */
+    /**
+     * Thrown if the source lacks a keyspace or its data is damaged. Another attempt cannot help.
+     */
     final class LackingException extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -35,17 +37,17 @@ public interface KeyspaceSource {
     }
 
     /**
-     * What a store was restored to.
+     * The state to which a store was restored.
      *
-     * @param text for the operator. Two members get the same text only if they have restored the
-     *     same state
-     * @param revision 0 if the source does not tell
+     * @param text describes the state for the operator. Two members get the same text only if they
+     *     have restored the same state
+     * @param revision the restored revision; 0 if the source does not know it
      * @param seenRevision the highest revision that clients are known to have seen
      */
     record State(String text, long revision, long seenRevision) {
-        /** For a source that knows nothing about revisions. */
+        /** Creates a state for a source that knows nothing about revisions. */
         public static State of(String text) {
-            return new State(text, 0, 0);
+            return new State(text, /* revision= */ 0, /* seenRevision= */ 0);
         }
 
         /**
@@ -59,12 +61,12 @@ public interface KeyspaceSource {
     /**
      * The names of the keyspaces that are newer than the restored state.
      *
-     * @param lost those whose creation the main store's backup has missed
-     * @param excluded those that belong to a later moment or history than the chosen one
+     * @param lost the keyspaces whose creation the main store's backup has missed
+     * @param excluded the keyspaces that belong to a later moment or history than the chosen one
      */
     record Later(List<String> lost, List<String> excluded) {}
 
-    /** What the source has of one keyspace. */
+    /** One keyspace's data in the source. */
     interface Part {
         /**
          * Identifies the content, so that a repeated restore can skip work that it has done. The
@@ -83,22 +85,25 @@ public interface KeyspaceSource {
      */
     Part find(Keyspace keyspace) throws IOException, LackingException;
 
-    /** Looks for keyspaces that are newer than the restored catalog. */
+    /**
+     * Looks for keyspaces that are newer than the restored catalog. The default finds none. A
+     * continuous backup overrides it, because it may go on after the restored state.
+     */
     default Later later(Catalog restored) throws IOException {
         return new Later(List.of(), List.of());
     }
 
     /**
      * The names of all keyspaces that the source has data of, including those that the restored
-     * state does not know.
+     * state does not know. The default returns none; a continuous backup overrides it.
      */
     default List<String> names() throws IOException {
         return List.of();
     }
 
     /**
-     * The value of {@code --from}, and further flags, with which {@code ctl keyspace restore} reads
-     * this source. For advice in messages.
+     * Returns the value of {@code --from}, and further flags, with which {@code ctl keyspace
+     * restore} reads this source. Messages use it to advise the operator.
      */
     String fromFlags();
 }

@@ -43,16 +43,28 @@ import java.util.List;
  * committed, because they may have been acknowledged. It skips changes of the membership.
  */
 public final class LogReplay {
-    /** No committer runs here, so the replay empties the write buffer by itself. */
+    /**
+     * The replay commits after this many bytes of entries. No background thread does that here, so
+     * the changes would otherwise pile up in memory.
+     */
     private static final long COMMIT_BYTES = 4 << 20;
 
-    private static final StoreOptions AT_FULL_SPEED = new StoreOptions(1000, 0, 64 << 20);
+    private static final StoreOptions AT_FULL_SPEED =
+            new StoreOptions(
+                    /* compactionBatchLimit= */ 1000,
+                    /* compactionPauseNanos= */ 0,
+                    /* restoreBytesMax= */ 64 << 20);
 
     /** Keeps the remaining lifetimes of leases, if the log has any. */
     private static final LessorOptions LEASES =
-            new LessorOptions(LessorOptions.DEFAULT.minTtlSeconds(), 0, 1, 0, () -> true);
+            new LessorOptions(
+                    LessorOptions.DEFAULT.minTtlSeconds(),
+                    /* expiredRetryNanos= */ 0,
+                    /* revokesPerRound= */ 1,
+                    /* checkpointIntervalNanos= */ 0,
+                    /* persistsCheckpoints= */ () -> true);
 
-    /** How many entries the database lacked, and its revision with them. */
+    /** How many entries the database lacked, and its revision after they were applied. */
     public record Result(long entries, long revision) {}
 
     private LogReplay() {}
@@ -71,18 +83,18 @@ public final class LogReplay {
                 KeyValueStore store =
                         KeyValueStore.open(
                                 backend, Lessor.recover(backend, LEASES), AT_FULL_SPEED)) {
-            long first = backend.consistentIndex();
-            if (first < entries.snapshot().index()) {
+            long appliedIndex = backend.consistentIndex();
+            if (appliedIndex < entries.snapshot().index()) {
                 throw new IOException(
                         "the database ends at index "
-                                + first
+                                + appliedIndex
                                 + ", and the log begins at index "
                                 + entries.snapshot().index());
             }
             Applier applier = applier(backend, store, clock, log);
             long bytes = 0;
             for (LogEntry each : entries.entries()) {
-                if (each.index() > first) {
+                if (each.index() > appliedIndex) {
                     apply(Entry.decode(each.bytes(), 0, each.bytes().length), backend, applier);
                     bytes += each.bytes().length;
                 }
@@ -92,7 +104,7 @@ public final class LogReplay {
                 }
             }
             backend.forceCommit();
-            return new Result(backend.consistentIndex() - first, store.currentRevision());
+            return new Result(backend.consistentIndex() - appliedIndex, store.currentRevision());
         } catch (RaftDecodeException | IllegalStateException | StoreCorruptedException e) {
             throw new IOException("cannot apply the log: " + e.getMessage(), e);
         }
@@ -102,7 +114,11 @@ public final class LogReplay {
         backend.beginEntry(entry.index(), entry.term());
         try {
             if (entry.type() == EntryType.NORMAL && entry.dataLength() > 0) {
-                applier.apply(entry.dataArray(), entry.dataOffset(), entry.dataLength(), true);
+                applier.apply(
+                        entry.dataArray(),
+                        entry.dataOffset(),
+                        entry.dataLength(),
+                        /* newer= */ true);
             }
         } catch (RuntimeException e) {
             backend.abandonEntry();
@@ -112,31 +128,33 @@ public final class LogReplay {
     }
 
     private static Applier applier(Backend backend, KeyValueStore store, Clock clock, Log log) {
-        // Only very old members logged a password instead of its hash. This is etcd's cost for it.
-        Passwords passwords = new Passwords(10, new SecureRandom(), Runnable::run);
-        Nobody nobody = new Nobody();
-        Log quiet = log.scoped("step", "apply the log", _ -> true);
+        // Only very old members logged a password instead of its hash. Such a password is hashed
+        // here, with etcd's bcrypt cost.
+        Passwords passwords = new Passwords(/* cost= */ 10, new SecureRandom(), Runnable::run);
+        NoListeners noListeners = new NoListeners();
+        Log quiet = log.scoped("step", "apply the log", /* isRoutine= */ _ -> true);
         return new Applier(
                 new Applier.State(
                         store,
                         new AlarmStore(backend),
                         new AuthApplier(
-                                new AuthStore(backend, new NoTokens(), passwords), () -> true),
-                        nobody,
-                        new V2Data("write-only-drop-data", quiet),
+                                new AuthStore(backend, new NoTokens(), passwords),
+                                /* isRootRightShown= */ () -> true),
+                        noListeners,
+                        new V2Data(/* deprecation= */ "write-only-drop-data", quiet),
                         backend::consistentIndex),
-                new BackendQuota(-1, backend::sizeBytes),
-                nobody,
-                () -> {},
+                new BackendQuota(/* configuredBytes= */ -1, backend::sizeBytes), // no limit
+                noListeners,
+                /* raiseNoSpace= */ () -> {},
                 clock,
-                new ApplyRecorder(new Metrics(), clock, Long.MAX_VALUE, quiet));
+                new ApplyRecorder(new Metrics(), clock, /* slowNanos= */ Long.MAX_VALUE, quiet));
     }
 
     /**
      * Ignores results and changes of the cluster's state. No client waits for these entries, and
      * the copy will belong to another cluster.
      */
-    private record Nobody() implements Waiters, ClusterState {
+    private record NoListeners() implements Waiters, ClusterState {
         @Override
         public boolean isWaiting(long requestId) {
             return false;

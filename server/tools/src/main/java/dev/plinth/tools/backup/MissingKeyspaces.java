@@ -29,7 +29,7 @@ public final class MissingKeyspaces {
      * Warns if the main store in a snapshot lists keyspaces, because the snapshot lacks their data.
      * Does nothing if the file cannot be read.
      *
-     * @param remedy a sentence that says how to get them
+     * @param remedy a sentence that says how to save or restore the keyspaces too
      */
     public static void warn(Console console, Disk disk, Path snapshot, String remedy) {
         Catalog catalog = catalogOf(disk, snapshot);

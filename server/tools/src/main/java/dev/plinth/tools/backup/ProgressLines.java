@@ -14,18 +14,18 @@ public final class ProgressLines {
     private final Console console;
     private final Clock clock;
     private final String title;
-    private long toldNanos;
+    private long lastLineNanos;
 
     public ProgressLines(Console console, Clock clock, String title) {
         this.console = console;
         this.clock = clock;
         this.title = title;
-        this.toldNanos = clock.monotonicNanos();
+        this.lastLineNanos = clock.monotonicNanos();
     }
 
     public void update(long done, long total) {
-        if (clock.monotonicNanos() - toldNanos >= PAUSE_NANOS) {
-            toldNanos = clock.monotonicNanos();
+        if (clock.monotonicNanos() - lastLineNanos >= PAUSE_NANOS) {
+            lastLineNanos = clock.monotonicNanos();
             console.error(title + ": read " + done + " of " + total + " objects");
         }
     }

@@ -22,7 +22,8 @@ import java.util.stream.Stream;
  */
 public final class RestoredAccess {
     private static final int NAMES_MAX = 20;
-    private static final String STRANGERS = "every client that no keyspace lists or has listed";
+    private static final String UNLISTED_CLIENTS =
+            "every client that no keyspace lists or has listed";
 
     private RestoredAccess() {}
 
@@ -66,12 +67,14 @@ public final class RestoredAccess {
      */
     private static List<String> ofMovedDirectory(Path data) {
         Path absolute = AbsolutePath.of(data);
-        String own = String.valueOf(absolute.getFileName());
+        String dataName = String.valueOf(absolute.getFileName());
+        // resolveSibling("") is the parent folder.
         for (String sibling : namesIn(absolute.resolveSibling(""))) {
-            if (!sibling.startsWith(own) || sibling.equals(own)) {
+            if (!sibling.startsWith(dataName) || sibling.equals(dataName)) {
                 continue;
             }
             Path moved = absolute.resolveSibling(sibling);
+            // The name of a keyspace's folder is the keyspace's name, a dot and its cluster ID.
             List<String> names =
                     namesIn(moved.resolve("keyspaces")).stream()
                             .filter(name -> name.indexOf('.') > 0)
@@ -102,8 +105,8 @@ public final class RestoredAccess {
         lines.add(
                 "  the main store admits "
                         + (catalog.access().guardsMain()
-                                ? only(catalog.main().clientNames())
-                                : STRANGERS));
+                                ? describeAdmitted(catalog.main().clientNames())
+                                : UNLISTED_CLIENTS));
         List<Keyspace> live = StoredCatalog.live(catalog);
         List<String> open =
                 live.stream()
@@ -111,14 +114,14 @@ public final class RestoredAccess {
                         .map(Keyspace::name)
                         .toList();
         if (!open.isEmpty()) {
-            lines.add("  " + STRANGERS + " can reach " + MissingKeyspaces.names(open));
+            lines.add("  " + UNLISTED_CLIENTS + " can reach " + MissingKeyspaces.names(open));
         }
         List<String> tenants =
                 live.stream().flatMap(each -> each.address().clientNames().stream()).toList();
         if (!tenants.isEmpty()) {
             lines.add(
                     "  the keyspaces with client names admit "
-                            + only(tenants)
+                            + describeAdmitted(tenants)
                             + "; plinth ctl keyspace list shows which admits whom");
         }
         if (catalog.access().usesNames()) {
@@ -129,7 +132,7 @@ public final class RestoredAccess {
         return lines;
     }
 
-    private static String only(List<String> clientNames) {
+    private static String describeAdmitted(List<String> clientNames) {
         List<String> names = clientNames.stream().distinct().sorted().toList();
         if (names.isEmpty()) {
             return "only clients of a unix:// socket";

@@ -20,14 +20,17 @@ public final class RevisionBump {
      * Raises the revision in a database file by {@code bump}. Returns the new revision, which
      * counts as compacted.
      *
-     * @param seenRevision the bump counts from here, if that is beyond the database's revision
+     * @param seenRevision the highest revision that clients may have seen. If it is above the
+     *     database's revision, the bump is added to it instead
      */
     public static long apply(Disk disk, Path database, long seenRevision, long bump) {
         try (Database opened = Database.open(disk, database, StoppedReplicas.DATABASE)) {
             // An empty store is at revision 1.
             long latest = Math.max(opened.view(RevisionBump::latest), 1);
             long revision = Math.addExact(Math.max(latest, seenRevision), bump);
-            byte[] key = RevisionKey.encode(revision, 0, false);
+            byte[] key = RevisionKey.encode(revision, /* sub= */ 0, /* tombstone= */ false);
+            // An empty row at the new revision raises the revision, and a scheduled compaction
+            // marks it as compacted.
             opened.update(change -> {
                 change.createBucketIfMissing(SchemaBucket.KEY.nameBytes()).put(key, new byte[0]);
                 change.createBucketIfMissing(SchemaBucket.META.nameBytes())
@@ -47,6 +50,8 @@ public final class RevisionBump {
         // A compaction may have removed the last revisions.
         MemorySegment compacted =
                 meta == null ? null : meta.get(MetaKeys.scheduledCompactRevision());
-        return compacted == null ? latest : Math.max(latest, RevisionKey.main(compacted, 0));
+        return compacted == null
+                ? latest
+                : Math.max(latest, RevisionKey.main(compacted, /* at= */ 0));
     }
 }

@@ -26,7 +26,10 @@ public final class SnapshotArchive implements AutoCloseable {
     /** The file of the main store. */
     public static final String MAIN = "main.db";
 
-    /** Tells an archive from a packed snapshot that happens to have the same name. */
+    /**
+     * The comment of the zip file. It distinguishes an archive from an ordinary zip file that
+     * happens to contain a {@code main.db}.
+     */
     private static final String COMMENT = "Plinth: snapshots of all stores";
 
     private static final Pattern KEYSPACE =
@@ -50,7 +53,10 @@ public final class SnapshotArchive implements AutoCloseable {
         }
     }
 
-    /** Begins an archive. It is not compressed, so that the members hold each snapshot briefly. */
+    /**
+     * Begins an archive. It is not compressed, because a member must keep each snapshot open until
+     * it has been read, and compressing would make that take longer.
+     */
     public static ZipOutputStream writeTo(OutputStream out) {
         ZipOutputStream zip = new ZipOutputStream(new BufferedOutputStream(out, 1 << 20));
         zip.setLevel(Deflater.NO_COMPRESSION);
@@ -104,7 +110,7 @@ public final class SnapshotArchive implements AutoCloseable {
         return List.copyOf(keyspaces.values());
     }
 
-    /** Null if the archive has no keyspace of this name. */
+    /** Returns the snapshot of a keyspace; null if the archive has none of this name. */
     public @Nullable Saved keyspace(String name) {
         return keyspaces.get(name);
     }

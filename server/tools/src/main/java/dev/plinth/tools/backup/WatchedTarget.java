@@ -35,7 +35,7 @@ final class WatchedTarget implements Target {
         }
     }
 
-    private <T> T watch(Read<T> read) throws IOException {
+    private <T> T recordingFailure(Read<T> read) throws IOException {
         try {
             return read.run();
         } catch (NoSuchFileException | NotDirectoryException | BadObjectException e) {
@@ -48,23 +48,24 @@ final class WatchedTarget implements Target {
 
     @Override
     public byte[] get(String name) throws IOException {
-        return watch(() -> target.get(name));
+        return recordingFailure(() -> target.get(name));
     }
 
     @Override
     public List<Item> list(String folder, String after, int max) throws IOException {
-        return watch(() -> target.list(folder, after, max));
+        return recordingFailure(() -> target.list(folder, after, max));
     }
 
     @Override
     public @Nullable Item last(String folder, String after, Predicate<String> isWanted)
             throws IOException {
-        return watch(() -> Optional.ofNullable(target.last(folder, after, isWanted))).orElse(null);
+        return recordingFailure(() -> Optional.ofNullable(target.last(folder, after, isWanted)))
+                .orElse(null);
     }
 
     @Override
     public List<String> folders() throws IOException {
-        return watch(target::folders);
+        return recordingFailure(target::folders);
     }
 
     @Override

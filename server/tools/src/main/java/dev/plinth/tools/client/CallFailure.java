@@ -26,12 +26,12 @@ public final class CallFailure extends Exception {
         return new CallFailure(text(status), status);
     }
 
-    /** A failure of this client, not of a server. */
+    /** Creates a failure that comes from this client, not from a server. */
     public static CallFailure local(String message) {
         return new CallFailure(message, Status.UNKNOWN.withDescription(message));
     }
 
-    /** A failure whose message says more than its status. */
+    /** Creates a failure whose message says more than its status. */
     public static CallFailure explained(Status status, String message) {
         return new CallFailure(message, status);
     }
@@ -56,6 +56,7 @@ public final class CallFailure extends Exception {
             return description;
         }
         return switch (status.getCode()) {
+            // If a failed connection is the cause, the description says more than the usual text.
             case DEADLINE_EXCEEDED ->
                     status.getCause() instanceof IOException ? description : DEADLINE;
             case CANCELLED -> "context canceled";
@@ -70,6 +71,10 @@ public final class CallFailure extends Exception {
                 : GoStatus.text(Code.FAILED_PRECONDITION, cancelReason);
     }
 
+    /**
+     * Whether the text is one of the server's errors that {@link EtcdError} lists. These are shown
+     * as they are, without the gRPC code.
+     */
     private static boolean isKnown(String description) {
         return EtcdError.isServerText(description)
                 && EtcdError.of(description) != EtcdError.UNMAPPED;

@@ -8,16 +8,16 @@ import org.jspecify.annotations.Nullable;
  * How to reach a cluster and as whom. Times are nanoseconds.
  *
  * @param endpoints servers, as the user wrote them; all belong to one cluster
- * @param dialTimeoutNanos bounds the authentication when the client connects
+ * @param dialTimeoutNanos time limit for the login when the client connects
  * @param keepAliveTimeNanos silence after which a connection with open calls is probed
  * @param keepAliveTimeoutNanos how long the response to a probe may take
  * @param probesIdle whether connections without open calls are probed, too
  * @param maxRequestBytes largest request; 0 to leave the limit to the server
  * @param maxReceiveBytes largest message received; 0 for the default of 2^31 - 1
- * @param tls absent for plain text, unless an endpoint's scheme asks for it
+ * @param tls null for plain text, unless an endpoint's scheme asks for it
  * @param user name, or empty
- * @param password of the user; an empty one is never sent
- * @param token a ready-made token, or empty; it wins over the user
+ * @param password the user's password; an empty one is never sent
+ * @param token a ready-made token, or empty; if it is set, user and password are not used
  */
 public record ClientSettings(
         List<String> endpoints,
@@ -59,6 +59,6 @@ public record ClientSettings(
                 otherTls,
                 otherUser,
                 otherPassword,
-                "");
+                /* token= */ "");
     }
 }

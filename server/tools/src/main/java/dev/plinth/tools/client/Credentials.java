@@ -16,14 +16,16 @@ public record Credentials(String user, String password) {
     /**
      * Splits {@code name:password}. Asks for the password if it is missing.
      *
-     * @param separate the value of the flag for the password; may be empty
+     * @param passwordFlag the value of the flag for the password. If it is not empty, {@code user}
+     *     is only the name
      */
-    public static Credentials of(String user, String separate, Console console) throws IOException {
+    public static Credentials of(String user, String passwordFlag, Console console)
+            throws IOException {
         if (user.isEmpty()) {
             return NONE;
         }
-        if (!separate.isEmpty()) {
-            return new Credentials(user, separate);
+        if (!passwordFlag.isEmpty()) {
+            return new Credentials(user, passwordFlag);
         }
         int colon = user.indexOf(':');
         return colon < 0

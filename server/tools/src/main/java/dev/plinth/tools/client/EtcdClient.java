@@ -42,13 +42,17 @@ public final class EtcdClient implements AutoCloseable {
      * member rejects because it has just started are not repeated.
      */
     private static final RetryRules RETRIES =
-            new RetryRules(100, TimeUnit.MILLISECONDS.toNanos(25), 0.1, false);
+            new RetryRules(
+                    /* attemptsMax= */ 100,
+                    TimeUnit.MILLISECONDS.toNanos(25),
+                    /* jitter= */ 0.1,
+                    /* awaitsStart= */ false);
 
     private final ClientSettings settings;
     private final RpcClient rpc;
 
     /** Closes the event loops if this client owns them. */
-    private final Runnable end;
+    private final Runnable closeLoops;
 
     /** One multiplexer for the watches that require a leader (true), and one for the others. */
     private final Map<Boolean, WatchMultiplexer> watches = new ConcurrentHashMap<>();
@@ -58,10 +62,10 @@ public final class EtcdClient implements AutoCloseable {
 
     private volatile String token = "";
 
-    private EtcdClient(ClientSettings settings, RpcClient rpc, Runnable end) {
+    private EtcdClient(ClientSettings settings, RpcClient rpc, Runnable closeLoops) {
         this.settings = settings;
         this.rpc = rpc;
-        this.end = end;
+        this.closeLoops = closeLoops;
     }
 
     /**
@@ -74,7 +78,7 @@ public final class EtcdClient implements AutoCloseable {
         // tool.
         EventLoops own = EventLoops.selector();
         try {
-            return connect(settings, own, own::close, false);
+            return connect(settings, own, own::close, /* mayGainServers= */ false);
         } catch (CallFailure e) {
             own.close();
             throw e;
@@ -87,7 +91,7 @@ public final class EtcdClient implements AutoCloseable {
      */
     public static EtcdClient connect(ClientSettings settings, EventLoops shared)
             throws CallFailure {
-        return connect(settings, shared, () -> {}, false);
+        return connect(settings, shared, () -> {}, /* mayGainServers= */ false);
     }
 
     /**
@@ -96,23 +100,25 @@ public final class EtcdClient implements AutoCloseable {
      */
     public static EtcdClient spreading(ClientSettings settings, EventLoops shared)
             throws CallFailure {
-        return connect(settings, shared, () -> {}, true);
+        return connect(settings, shared, () -> {}, /* mayGainServers= */ true);
     }
 
     private static EtcdClient connect(
-            ClientSettings settings, EventLoops loops, Runnable end, boolean mayGrow)
+            ClientSettings settings, EventLoops loops, Runnable closeLoops, boolean mayGainServers)
             throws CallFailure {
-        return loggedIn(new EtcdClient(settings, open(settings, loops, mayGrow), end));
+        return loggedIn(
+                new EtcdClient(settings, open(settings, loops, mayGainServers), closeLoops));
     }
 
     /**
      * Like {@link #connect(ClientSettings)}, for a process that makes a few unary calls and ends.
-     * The client starts gRPC only if it has to.
+     * The client makes its calls with {@link DirectCalls}, which starts faster, and starts gRPC
+     * only if it has to.
      */
     public static EtcdClient brief(ClientSettings settings) throws CallFailure {
         EngineSettings engine;
         try {
-            engine = engineSettings(settings, false);
+            engine = engineSettings(settings, /* mayGainServers= */ false);
         } catch (IllegalArgumentException e) {
             throw CallFailure.local(TlsFlags.text(e));
         }
@@ -137,11 +143,11 @@ public final class EtcdClient implements AutoCloseable {
         }
     }
 
-    private static RpcClient open(ClientSettings settings, EventLoops loops, boolean mayGrow)
+    private static RpcClient open(ClientSettings settings, EventLoops loops, boolean mayGainServers)
             throws CallFailure {
         try {
             return RpcClient.open(
-                    engineSettings(settings, mayGrow),
+                    engineSettings(settings, mayGainServers),
                     (status, _) -> CallFailure.of(status),
                     RandomGenerator.getDefault(),
                     loops);
@@ -150,7 +156,7 @@ public final class EtcdClient implements AutoCloseable {
         }
     }
 
-    private static EngineSettings engineSettings(ClientSettings settings, boolean mayGrow)
+    private static EngineSettings engineSettings(ClientSettings settings, boolean mayGainServers)
             throws CallFailure {
         List<Endpoint> endpoints =
                 settings.endpoints().stream()
@@ -168,17 +174,17 @@ public final class EtcdClient implements AutoCloseable {
                 RouteResolver.of(System.getenv()),
                 settings.tls(),
                 logsIn ? new EngineSettings.User(settings.user(), settings.password()) : null,
-                null, // gets its tokens from the login
+                /* token= */ null, // gets its tokens from the login
                 Duration.ofNanos(settings.dialTimeoutNanos()),
                 Duration.ofNanos(settings.keepAliveTimeNanos()),
                 Duration.ofNanos(settings.keepAliveTimeoutNanos()),
                 settings.probesIdle(),
                 RETRIES,
-                Integer.MAX_VALUE, // requireAllowedSize limits the requests
+                /* sendBytesMax= */ Integer.MAX_VALUE, // requireAllowedSize limits the requests
                 settings.maxReceiveBytes() == 0 ? Integer.MAX_VALUE : settings.maxReceiveBytes(),
-                mayGrow || endpoints.size() > 1, // spreads calls over all servers
-                false, // also uses servers that report themselves unhealthy
-                null, // callbacks run on the connection's thread
+                /* spreadsCalls= */ mayGainServers || endpoints.size() > 1,
+                /* checksHealth= */ false,
+                /* callbacks= */ null, // they run on the connection's thread
                 Runnable::run); // work that may block runs on the thread that needs it
     }
 
@@ -228,7 +234,13 @@ public final class EtcdClient implements AutoCloseable {
     public <Q, A> A call(MethodDescriptor<Q, A> method, Q request, @Nullable Deadline deadline)
             throws CallFailure {
         requireAllowedSize(request);
-        return await(rpc.call(method, request, headers(false), deadline, response -> response));
+        return await(
+                rpc.call(
+                        method,
+                        request,
+                        headers(/* requiresLeader= */ false),
+                        deadline,
+                        response -> response));
     }
 
     /**
@@ -293,7 +305,7 @@ public final class EtcdClient implements AutoCloseable {
      * expires, get another channel.
      */
     public Channel direct() {
-        return rpc.identified(headers(false), token);
+        return rpc.identified(headers(/* requiresLeader= */ false), token);
     }
 
     /** Returns the multiplexer whose watches share a stream. */
@@ -309,7 +321,7 @@ public final class EtcdClient implements AutoCloseable {
     }
 
     /**
-     * Returns what renews leases over one stream.
+     * Returns the renewer, which renews all its leases over one stream.
      *
      * @param endsOnRefusal whether a lease counts as lost as soon as a server rejects a renewal. If
      *     not, the renewer retries until the lease has expired
@@ -320,7 +332,7 @@ public final class EtcdClient implements AutoCloseable {
                 _ ->
                         new LeaseRenewer(
                                 rpc,
-                                headers(false),
+                                headers(/* requiresLeader= */ false),
                                 status -> endsOnRefusal && !canReopen(status),
                                 Thread::startVirtualThread,
                                 System::nanoTime));
@@ -347,6 +359,6 @@ public final class EtcdClient implements AutoCloseable {
         watches.values().forEach(each -> each.close(CallFailure.of(Status.CANCELLED)));
         renewals.values().forEach(LeaseRenewer::close);
         rpc.close();
-        end.run();
+        closeLoops.run();
     }
 }

@@ -10,12 +10,17 @@ import org.jspecify.annotations.Nullable;
 
 /** Keeps a lease alive and returns the server's responses, which etcdctl prints. */
 public final class KeepAliveResponses implements AutoCloseable {
-    /** Far below the largest number, so that adding the current time does not overflow. */
+    /**
+     * Stands for no time limit. It is far below the largest number, so that adding the current time
+     * does not overflow.
+     */
     private static final long NO_LIMIT_NANOS = Long.MAX_VALUE / 4;
 
     /**
-     * The server's response, or null if the lease was lost. In that case, {@code end} is the
-     * reason.
+     * The outcome of one renewal.
+     *
+     * @param response the server's response; null if the lease was lost
+     * @param end why the lease was lost; OK if it was not
      */
     private record Response(@Nullable LeaseKeepAliveResponse response, Status end) {}
 
@@ -35,15 +40,16 @@ public final class KeepAliveResponses implements AutoCloseable {
                 }
             };
 
-    private KeepAliveResponses(LeaseRenewer renewer, long lease, long firstNanos) {
+    private KeepAliveResponses(LeaseRenewer renewer, long lease, long firstResponseLimitNanos) {
         this.renewer = renewer;
         this.lease = lease;
-        renewer.join(lease, firstNanos, listener);
+        renewer.join(lease, firstResponseLimitNanos, listener);
     }
 
     /** Starts renewing now. */
     public static KeepAliveResponses start(EtcdClient client, long lease) {
-        return new KeepAliveResponses(client.renewals(false), lease, client.firstRenewalNanos());
+        return new KeepAliveResponses(
+                client.renewals(/* endsOnRefusal= */ false), lease, client.firstRenewalNanos());
     }
 
     /**
@@ -54,7 +60,8 @@ public final class KeepAliveResponses implements AutoCloseable {
     public static LeaseKeepAliveResponse once(EtcdClient client, long lease)
             throws CallFailure, InterruptedException {
         try (KeepAliveResponses renewal =
-                new KeepAliveResponses(client.renewals(true), lease, NO_LIMIT_NANOS)) {
+                new KeepAliveResponses(
+                        client.renewals(/* endsOnRefusal= */ true), lease, NO_LIMIT_NANOS)) {
             Response first = renewal.responses.take();
             if (first.response() == null) {
                 throw CallFailure.of(first.end());

@@ -24,8 +24,9 @@ public final class LeaseSession implements AutoCloseable {
     public static LeaseSession begin(EtcdClient client, long ttlSeconds) throws CallFailure {
         long ttl = ttlSeconds <= 0 ? TTL_DEFAULT_SECONDS : ttlSeconds;
         LeaseGrantRequest request = LeaseGrantRequest.newBuilder().setTTL(ttl).build();
-        long lease = client.call(LeaseGrpc.getLeaseGrantMethod(), request, null).getID();
-        LeaseSession session = new LeaseSession(client.renewals(false), lease);
+        long lease =
+                client.call(LeaseGrpc.getLeaseGrantMethod(), request, /* deadline= */ null).getID();
+        LeaseSession session = new LeaseSession(client.renewals(/* endsOnRefusal= */ false), lease);
         session.renewer.join(lease, client.firstRenewalNanos(), session.listener);
         return session;
     }

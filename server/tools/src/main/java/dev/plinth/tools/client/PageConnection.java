@@ -60,19 +60,20 @@ public final class PageConnection {
             throws IOException {
         String url = endpoint + path;
         try (EventLoops loops = EventLoops.selector()) {
-            Endpoint written = Endpoint.of(endpoint, tls != null);
-            boolean isSecure = written.encrypts(tls != null);
-            Endpoint server = written.encrypted(isSecure);
+            Endpoint given = Endpoint.of(endpoint, tls != null);
+            boolean isSecure = given.encrypts(tls != null);
+            Endpoint server = given.encrypted(isSecure);
             url = server.text() + path;
             // Use the JDK's TLS engine, because it accepts every kind of certificate.
             SslContext context =
                     isSecure ? (tls == null ? TlsFiles.NONE : tls).forPages().jdkContext() : null;
             Exchange exchange = new Exchange(server, path, context, timeoutMillis);
+            // Use HTTPS_PROXY even without TLS, as the gRPC calls do.
             new Connector(
                             RouteResolver.of(System.getenv()),
                             Sockets.ofSelector(timeoutMillis),
-                            null)
-                    .connect(server, true, loops.group().next(), exchange::addTo)
+                            /* onBypass= */ null)
+                    .connect(server, /* isSecure= */ true, loops.group().next(), exchange::addTo)
                     .addListener(done -> {
                         if (!done.isSuccess()) {
                             exchange.page.completeExceptionally(done.cause());

@@ -11,8 +11,9 @@ public final class PasswordPrompt {
 
     /** Prints the question and reads a line. Returns an empty text at the end of the input. */
     public static String ask(Console console, String question) throws IOException {
-        // The echo ends before the question appears, so that a quick typist is not shown either.
-        if (!console.isInputTerminal() || !TerminalEcho.set(false)) {
+        // Switch the echo off before the question appears, so that it does not show what is typed
+        // early. set() returns whether the echo was on, and so needs restoring.
+        if (!console.isInputTerminal() || !TerminalEcho.set(/* isOn= */ false)) {
             return read(console, question);
         }
         Thread onSignal = new Thread(PasswordPrompt::restoreEcho, "echo");
@@ -36,7 +37,7 @@ public final class PasswordPrompt {
 
     private static void restoreEcho() {
         try {
-            boolean _ = TerminalEcho.set(true);
+            boolean _ = TerminalEcho.set(/* isOn= */ true);
         } catch (IOException _) {
             // The terminal has been closed.
         }

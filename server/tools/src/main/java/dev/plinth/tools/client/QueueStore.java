@@ -15,8 +15,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.UnaryOperator;
 
 /**
- * Connects a {@link ContenderQueue} to a cluster, for {@code ctl lock} and {@code ctl elect}. It
- * reads, changes and watches the keys of the lock or the election.
+ * Connects a {@link ContenderQueue}, the queue of clients that wait for a lock or for leadership,
+ * to a cluster, for {@code ctl lock} and {@code ctl elect}. It reads, changes and watches the keys
+ * of the lock or the election.
  */
 public final class QueueStore extends WatchingStore<CallFailure> {
     private final EtcdClient client;
@@ -34,12 +35,12 @@ public final class QueueStore extends WatchingStore<CallFailure> {
 
     @Override
     public TxnResponse txn(TxnRequest request) throws CallFailure {
-        return client.call(KVGrpc.getTxnMethod(), request, null);
+        return client.call(KVGrpc.getTxnMethod(), request, /* deadline= */ null);
     }
 
     @Override
     protected RangeResponse range(RangeRequest request) throws CallFailure {
-        return client.call(KVGrpc.getRangeMethod(), request, null);
+        return client.call(KVGrpc.getRangeMethod(), request, /* deadline= */ null);
     }
 
     @Override
@@ -51,7 +52,7 @@ public final class QueueStore extends WatchingStore<CallFailure> {
                         .setStartRevision(startRevision)
                         .build();
         BlockingQueue<WatchUpdate> updates = new LinkedBlockingQueue<>();
-        Watch watch = Watch.start(client, request, false, updates::add);
+        Watch watch = Watch.start(client, request, /* requiresLeader= */ false, updates::add);
         return new Changes<>() {
             @Override
             public WatchResponse next() throws CallFailure, InterruptedException {

@@ -15,14 +15,21 @@ public final class TlsFlags {
     public static TlsFiles files(
             String certificate, String key, String authorities, boolean skipsVerification) {
         return new TlsFiles(
-                path(authorities), path(certificate), path(key), null, skipsVerification);
+                path(authorities),
+                path(certificate),
+                path(key),
+                /* serverName= */ null,
+                skipsVerification);
     }
 
     private static @Nullable Path path(String text) {
         return text.isEmpty() ? null : Path.of(text);
     }
 
-    /** The message for a file that cannot be used. For errors of the file system, it is Go's. */
+    /**
+     * Returns the message for a file that cannot be used. Errors of the file system get the wording
+     * that Go gives them.
+     */
     public static String text(Exception refusal) {
         return refusal instanceof FileSystemException unreadable && unreadable.getFile() != null
                 ? FileErrors.text("open", Path.of(unreadable.getFile()), (IOException) refusal)

@@ -95,7 +95,8 @@ public final class Watch implements AutoCloseable {
         /** etcdctl's message for a watch that the server ended. */
         private static String reason(WatchResponse response) {
             String reason = response.getCancelReason();
-            // The server has refused to create the watch.
+            // A response that both creates and cancels the watch means that the server has refused
+            // it.
             if (response.getCreated() && !reason.isEmpty()) {
                 return reason;
             }

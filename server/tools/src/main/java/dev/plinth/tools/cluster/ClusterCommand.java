@@ -42,7 +42,7 @@ public final class ClusterCommand {
     }
 
     private int run(List<String> words) {
-        return new CommandLine(commands(), console, false).execute(words);
+        return new CommandLine(commands(), console, /* repeatsErrors= */ false).execute(words);
     }
 
     private Command commands() {
@@ -51,6 +51,8 @@ public final class ClusterCommand {
                                 "cluster",
                                 "A cluster of several members on this machine, for development")
                         .plinthVersion();
+        // This parent is never run. It puts "plinth" before the command in usage lines, and its
+        // subcommands inherit its rules: no abbreviations, and exit code 2 for wrong usage.
         new Command("plinth", "").exactNames().strict().add(root);
         root.add(
                 up(),
@@ -98,6 +100,7 @@ public final class ClusterCommand {
                 .does(reporting(this::start));
     }
 
+    /** Wraps an action, so that an I/O error is printed and ends the command with exit code 1. */
     private Command.Action reporting(IoAction action) {
         return IoAction.reporting("plinth cluster", ToolFailure.ERROR, console, action);
     }
@@ -118,6 +121,7 @@ public final class ClusterCommand {
         }
         int count = Integer.parseInt(words.getFirst());
         int port = flags.count("port", 1, PORT_MAX);
+        // The highest port is the last member's peer port, which is one above its client port.
         if (port > PORT_MAX - (count - 1) * LocalCluster.PORT_STEP - 1) {
             throw new CommandFailure("--port leaves no room for the members' ports");
         }
@@ -130,6 +134,7 @@ public final class ClusterCommand {
         print(cluster);
     }
 
+    /** Prints the state of the members. Fails unless all run and agree on the leader. */
     private void print(LocalCluster cluster) throws ToolFailure {
         if (!cluster.print(console)) {
             throw ToolFailure.silent(ToolFailure.ERROR);

@@ -32,16 +32,20 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
     /** Distance between the client ports of one member and the next. */
     static final int PORT_STEP = 10;
 
-    private static final String LAYOUT = "cluster";
+    private static final String LAYOUT_FILE = "cluster";
     private static final int SMALL_FILE_BYTES = 32;
 
-    /** Long, because the machine may be busy. */
+    /** The time limit for the start of all members. It is long, because the machine may be busy. */
     private static final Duration START_LIMIT = Duration.ofMinutes(3);
 
     private static final Duration STOP_LIMIT = Duration.ofSeconds(30);
     private static final int RESPONSE_SECONDS = 2;
     private static final int LOG_LINES = 3;
 
+    /**
+     * Returns the text of a file without surrounding white space; empty if the file is missing or
+     * too large.
+     */
     private static String readSmall(Path file) throws IOException {
         return Files.exists(file) && Files.size(file) <= SMALL_FILE_BYTES
                 ? Files.readString(file).strip()
@@ -59,7 +63,7 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
      */
     static LocalCluster open(Path folder) throws IOException {
         Path absolute = AbsolutePath.of(folder);
-        Path layout = absolute.resolve(LAYOUT);
+        Path layout = absolute.resolve(LAYOUT_FILE);
         if (!Files.exists(layout)) {
             throw new IOException(
                     "no cluster in " + absolute + "; to create one, use plinth cluster up");
@@ -91,9 +95,10 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
      * @throws IOException if it exists with another number of members or another port
      */
     static LocalCluster openOrCreate(Path folder, int count, int port) throws IOException {
-        if (!Files.exists(folder.resolve(LAYOUT))) {
+        if (!Files.exists(folder.resolve(LAYOUT_FILE))) {
             Files.writeString(
-                    Files.createDirectories(folder).resolve(LAYOUT), count + " " + port + "\n");
+                    Files.createDirectories(folder).resolve(LAYOUT_FILE),
+                    count + " " + port + "\n");
         }
         LocalCluster found = open(folder);
         int foundPort = found.members.getFirst().clientPort();
@@ -117,7 +122,8 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
     void up(String launcher, List<String> flags) throws IOException, InterruptedException {
         for (MemberProcess member : members) {
             if (!member.runs()) {
-                // The members share the cores, and each would compile for half a minute.
+                // Leave out the warm-up: the members share the cores, and each would compile for
+                // half a minute.
                 member.start(List.of(launcher, "server", "--warm-up=false"), members, flags);
                 Files.writeString(pidFile(member), Long.toString(member.pid()));
             }
@@ -145,6 +151,7 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
 
     /** Prints the state of each member. Returns whether all are running and agree on the leader. */
     boolean print(Console console) {
+        // The leader that each member reports; 0 if it has none or does not respond.
         List<Long> leaders = new ArrayList<>();
         console.println(
                 "%-6s %-8s %-18s %-24s %-9s %5s %9s %9s"
@@ -159,12 +166,12 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
                                 "REVISION"));
         for (MemberProcess member : members) {
             String pid = member.runs() ? Long.toString(member.pid()) : "-";
-            String start =
+            String firstColumns =
                     "%-6s %-8s %-18s %-24s "
                             .formatted(
                                     member.memberName(), pid, member.endpoint(), member.peerUrl());
             if (!member.runs()) {
-                console.println(start + "stopped");
+                console.println(firstColumns + "stopped");
                 leaders.add(0L);
                 continue;
             }
@@ -178,14 +185,14 @@ record LocalCluster(Path folder, List<MemberProcess> members) {
                         String.format(
                                 Locale.ROOT,
                                 "%s%-9s %5d %9d %9d",
-                                start,
+                                firstColumns,
                                 state,
                                 status.getRaftTerm(),
                                 status.getRaftIndex(),
                                 status.getHeader().getRevision()));
             } catch (StatusRuntimeException e) {
                 leaders.add(0L);
-                console.println(start + "no answer: " + e.getStatus().getCode());
+                console.println(firstColumns + "no answer: " + e.getStatus().getCode());
             }
         }
         console.println("\nexport ETCDCTL_ENDPOINTS=" + endpoints());

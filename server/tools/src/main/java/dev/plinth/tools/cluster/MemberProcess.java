@@ -29,9 +29,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member of Plinth or etcd as a process on loopback, with its output in a file. The process
- * outlives this one unless it is stopped. One thread at a time may start and stop it; any thread
- * may look at it.
+ * Starts, observes and stops one member of Plinth or etcd as a process on a loopback address. Its
+ * output goes to a file. The process outlives this one unless it is stopped. One thread at a time
+ * may start and stop it; any thread may look at it.
  */
 public class MemberProcess {
     /**
@@ -101,7 +101,7 @@ public class MemberProcess {
         return clientPort;
     }
 
-    /** The address that it listens on. */
+    /** The address on which the member listens. */
     public String host() {
         return "127.0.0.1";
     }
@@ -165,11 +165,12 @@ public class MemberProcess {
                 .redirectErrorStream(true);
     }
 
-    /** Makes this the member's process. */
+    /** Makes {@code next} the member's process. */
     protected final void continueWith(Process next) {
         process = next.toHandle();
     }
 
+    /** Starts the process. Subclasses override this to start it in another way. */
     protected Process launch(ProcessBuilder builder) throws IOException {
         return builder.start();
     }
@@ -180,7 +181,8 @@ public class MemberProcess {
      */
     final void adopt(long pid) {
         try {
-            // ProcessHandle only returns the first 4096 bytes, and a class path is longer.
+            // ProcessHandle only returns the first 4096 bytes of a command line, and a class path
+            // is longer.
             byte[] words = Files.readAllBytes(Path.of("/proc/" + pid + "/cmdline"));
             if (new String(words, StandardCharsets.UTF_8)
                     .contains("\0--data-dir=" + dataDir + "\0")) {
@@ -271,6 +273,7 @@ public class MemberProcess {
             return true;
         }
         CompletableFuture<Boolean> exit = last.onExit().thenApply(_ -> true);
+        // onExit() does not complete for a zombie, so wait in steps and check for that.
         for (long left = limit.toMillis(); left > 0; left -= ZOMBIE_POLL_MILLIS) {
             if (exit.copy()
                             .completeOnTimeout(false, ZOMBIE_POLL_MILLIS, TimeUnit.MILLISECONDS)
@@ -292,6 +295,7 @@ public class MemberProcess {
                     Files.readString(
                             Path.of("/proc/" + process.pid() + "/status"),
                             StandardCharsets.ISO_8859_1);
+            // The state is that of the main thread, which may end before the other threads.
             return status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n");
         } catch (IOException _) {
             return false;
@@ -336,7 +340,10 @@ public class MemberProcess {
         }
     }
 
-    /** Chooses between TLS and plain text for {@link #status}. */
+    /**
+     * Configures the channel of {@link #status}. It uses plain text, unless a subclass overrides
+     * this to use TLS.
+     */
     protected NettyChannelBuilder secure(NettyChannelBuilder channel) {
         return channel.usePlaintext();
     }

@@ -41,8 +41,8 @@ record AuthCommand(CtlContext context) {
                         if (!e.is(EtcdError.ROOT_ROLE_MISSING)) {
                             throw e;
                         }
-                        // The user root exists, but the server also requires it to have the
-                        // role root.
+                        // The user root exists, but the server also requires it to have the role
+                        // root. So create the role, grant it, and try again.
                         session.call(
                                 AuthGrpc.getRoleAddMethod(),
                                 AuthRoleAddRequest.newBuilder().setName(ROOT).build());

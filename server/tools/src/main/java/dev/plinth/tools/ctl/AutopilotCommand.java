@@ -7,8 +7,9 @@ import dev.plinth.cli.ToolFailure;
 import dev.plinth.tools.diagnostics.AutopilotControl;
 
 /**
- * Declares {@code plinth ctl autopilot}, whose work {@link AutopilotControl} does. This class has
- * no lambdas: it runs at every start of the tool, and linking a lambda takes time.
+ * Declares {@code plinth ctl autopilot} and its subcommands. {@link AutopilotControl} does their
+ * work. This class has no lambdas: it runs at every start of the tool, and linking a lambda takes
+ * time.
  */
 record AutopilotCommand(CtlContext context) implements Command.Action {
     Command command() {
@@ -30,6 +31,7 @@ record AutopilotCommand(CtlContext context) implements Command.Action {
     }
 
     private Command subcommand(String name, String shortText) {
+        // CHOICE is the flag --keyspace.
         return new Command(name, shortText)
                 .flags(KeyspaceCommand.CHOICE)
                 .arguments(ArgumentCount.exactly(0))

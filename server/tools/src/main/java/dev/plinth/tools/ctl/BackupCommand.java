@@ -10,8 +10,8 @@ import dev.plinth.tools.diagnostics.BackupControl;
 import dev.plinth.tools.keyspace.KeyspaceBackups;
 
 /**
- * Declares {@code plinth ctl backup}, whose work {@link BackupControl} does. This class has no
- * lambdas: it runs at every start of the tool, and linking a lambda takes time.
+ * Declares {@code plinth ctl backup} and its subcommands. {@link BackupControl} does their work.
+ * This class has no lambdas: it runs at every start of the tool, and linking a lambda takes time.
  */
 record BackupCommand(CtlContext context) implements Command.Action {
     Command command() {
@@ -40,6 +40,7 @@ record BackupCommand(CtlContext context) implements Command.Action {
     }
 
     private Command subcommand(String name, String shortText) {
+        // CHOICE is the flag --keyspace.
         return new Command(name, shortText)
                 .flags(KeyspaceCommand.CHOICE)
                 .arguments(ArgumentCount.exactly(0))

@@ -20,10 +20,10 @@ import java.util.function.Consumer;
 
 /**
  * Runs the user's program for {@code ctl lock} and {@code ctl watch}. As with etcdctl, the program
- * gets no input and inherits this process's output streams. So the command ends when the program
- * does, even if the reader of the output has gone earlier, or a daemon keeps the streams open. If
- * the command runs inside another Java program, the output is copied to the command's console
- * instead.
+ * gets no input and inherits this process's output streams. Because nothing has to be copied, the
+ * command ends exactly when the program does: not earlier if the reader of the output has gone, and
+ * not later if a daemon keeps the streams open. If the command runs inside another Java program,
+ * the output is copied to the command's console instead.
  */
 final class ChildProcess {
     private static final int BUFFER_BYTES = 8192;
@@ -80,6 +80,7 @@ final class ChildProcess {
 
     private Map<String, String> environment() {
         Map<String, String> environment = new LinkedHashMap<>(ProcessWords.environment());
+        // Undo the changes that the launcher script has made for the JVM, such as to LC_ALL.
         UserVariables.restore(environment);
         environment.putAll(variables);
         return environment;
@@ -111,17 +112,17 @@ final class ChildProcess {
         return new End(end.exitCode(), end.signal());
     }
 
-    private ChildProgram start(boolean isAttached) throws IOException {
+    private ChildProgram start(boolean inheritsOutput) throws IOException {
         Path file = find(words.getFirst());
         List<byte[]> arguments = words.stream().map(RawText::encode).toList();
-        List<byte[]> all =
+        List<byte[]> encodedEnvironment =
                 environment().entrySet().stream()
                         .map(each -> RawText.encode(each.getKey() + "=" + each.getValue()))
                         .toList();
         try {
-            return isAttached
-                    ? ChildProgram.startAttached(file, arguments, all)
-                    : ChildProgram.start(file, arguments, all);
+            return inheritsOutput
+                    ? ChildProgram.startAttached(file, arguments, encodedEnvironment)
+                    : ChildProgram.start(file, arguments, encodedEnvironment);
         } catch (PosixException e) {
             throw new IOException("fork/exec " + file + ": " + e.errno().text(), e);
         }
@@ -138,6 +139,7 @@ final class ChildProcess {
         }
     }
 
+    /** Searches the folders in PATH for a program, unless its name contains a slash. */
     private static Path find(String name) throws IOException {
         if (name.contains("/")) {
             return Path.of(name);

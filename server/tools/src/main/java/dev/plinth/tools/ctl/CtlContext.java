@@ -23,8 +23,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What the commands of {@code plinth ctl} need from the process, and the methods with which they
- * connect to the cluster.
+ * Gives the commands of {@code plinth ctl} what they need from the process, and connects them to
+ * the cluster.
  *
  * @param directory base of relative paths
  * @param signals tells a command that the user wants to end it
@@ -42,14 +42,15 @@ record CtlContext(
      * command fails with exit code 1. An interrupt ends it without a message.
      */
     void connected(ParsedFlags flags, Work work) throws ToolFailure {
-        run(flags, true, work);
+        run(flags, /* isBrief= */ true, work);
     }
 
     /**
-     * Like {@link #connected}, for a command with streams or many calls. It starts gRPC at once.
+     * Like {@link #connected}, for a command with streams or many calls. It starts gRPC at once,
+     * whereas {@code connected} first tries a simpler client that starts faster.
      */
     void streaming(ParsedFlags flags, Work work) throws ToolFailure {
-        run(flags, false, work);
+        run(flags, /* isBrief= */ false, work);
     }
 
     /**
@@ -65,7 +66,10 @@ record CtlContext(
                 });
     }
 
-    /** The same as {@link #connected} if {@code isBrief}, or else as {@link #streaming}. */
+    /**
+     * Connects and runs a command: like {@link #connected} if {@code isBrief}, and otherwise like
+     * {@link #streaming}.
+     */
     void run(ParsedFlags flags, boolean isBrief, Work work) throws ToolFailure {
         try (CtlSession session = connect(flags, isBrief)) {
             work.run(session);
@@ -95,14 +99,16 @@ record CtlContext(
             throws ToolFailure {
         connected(
                 flags,
-                session -> printing.print(session.printer(), session.patientCall(method, request)));
+                session ->
+                        printing.print(
+                                session.printer(), session.callWithoutDeadline(method, request)));
     }
 
     /**
      * Makes a call without a time limit whose response has only a header. The simple output format
      * prints the sentence, and the other formats print the response.
      */
-    <Q, A extends Message> void told(
+    <Q, A extends Message> void callAndPrintSentence(
             ParsedFlags flags, MethodDescriptor<Q, A> method, Q request, String sentence)
             throws ToolFailure {
         patientCall(
@@ -127,7 +133,9 @@ record CtlContext(
         String format = flags.text("write-out");
         boolean isHex = flags.isOn("hex");
         return new CtlSession.Output(
-                format, OutputFormat.printer(format, isHex, false, console), console);
+                format,
+                OutputFormat.printer(format, isHex, /* isValueOnly= */ false, console),
+                console);
     }
 
     /**
@@ -162,7 +170,7 @@ record CtlContext(
         List<String> endpoints = endpoints(flags);
         try {
             // Complain about wrong TLS files before asking for a password.
-            GlobalFlags.tls(flags, "");
+            GlobalFlags.tls(flags, /* prefix= */ "");
             Credentials credentials =
                     flags.text("auth-jwt-token").isEmpty()
                             ? Credentials.of(flags.text("user"), flags.text("password"), console)
@@ -184,7 +192,8 @@ record CtlContext(
      * those from {@code --endpoints}.
      */
     private List<String> endpoints(ParsedFlags flags) throws ToolFailure {
-        // Such an endpoint cannot work, and reports would print it.
+        // Reject user:password@host. Such an endpoint cannot work, and reports would print the
+        // password.
         if (flags.texts("endpoints").stream()
                 .anyMatch(url -> url.matches("(?!unix).*:(?!//).*@.*"))) {
             throw ToolFailure.error("an endpoint must not have a password; give it with --user");

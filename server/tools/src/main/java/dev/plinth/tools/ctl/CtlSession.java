@@ -50,7 +50,8 @@ final class CtlSession implements AutoCloseable {
 
     /** A printer that omits the keys in simple output. */
     Printer valuePrinter() throws ToolFailure {
-        return OutputFormat.printer(output.format(), flags.isOn("hex"), true, output.console());
+        return OutputFormat.printer(
+                output.format(), flags.isOn("hex"), /* isValueOnly= */ true, output.console());
     }
 
     /** The command's deadline, set by {@code --command-timeout}. */
@@ -64,8 +65,8 @@ final class CtlSession implements AutoCloseable {
     }
 
     /** Makes a call without a time limit. */
-    <Q, A> A patientCall(MethodDescriptor<Q, A> method, Q request) throws CallFailure {
-        return client.call(method, request, null);
+    <Q, A> A callWithoutDeadline(MethodDescriptor<Q, A> method, Q request) throws CallFailure {
+        return client.call(method, request, /* deadline= */ null);
     }
 
     @Override

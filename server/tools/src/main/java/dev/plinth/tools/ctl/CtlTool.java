@@ -48,7 +48,8 @@ public final class CtlTool {
     /**
      * Runs a command line.
      *
-     * @param environment variables; those that start with {@code ETCDCTL_} set flags
+     * @param environment the environment variables; those that start with {@code ETCDCTL_} set
+     *     flags
      * @param directory base of relative paths
      * @param signals tells a command that the user wants to end it
      */
@@ -59,7 +60,8 @@ public final class CtlTool {
             EndSignals signals,
             List<String> words) {
         CtlContext context = new CtlContext(console, environment, directory, signals);
-        return new CommandLine(commands(context), console, false).execute(words);
+        return new CommandLine(commands(context), console, /* repeatsErrors= */ false)
+                .execute(words);
     }
 
     private static Command commands(CtlContext context) {

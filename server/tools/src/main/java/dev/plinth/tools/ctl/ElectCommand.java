@@ -56,10 +56,13 @@ record ElectCommand(CtlContext context) {
             ContenderQueue.Place place = queue.enter(lease.lease(), proposal).place();
             try (EndSignals.Registration _ =
                     context.signals().onEnd(() -> LockCommand.leave(queue, place))) {
-                RangeResponse turn = queue.awaitTurn(place);
-                if (turn != null) {
-                    session.printer().range(turn);
+                // Wait to become the leader. The result is null if this candidate has lost its
+                // place.
+                RangeResponse ownKey = queue.awaitTurn(place);
+                if (ownKey != null) {
+                    session.printer().range(ownKey);
                     session.console().flush();
+                    // Stay the leader until the lease is lost, or a signal ends the process.
                     lease.lost().join();
                 }
                 throw ToolFailure.error("elect: session expired");

@@ -15,6 +15,9 @@ public interface EndSignals {
      * Makes a signal end the process at once, without any cleaning up. This is for commands that
      * run until the user ends them. They call it after they have asked for passwords, because a
      * prompt must restore the terminal's echo. They must not call {@link #onEnd} afterwards.
+     *
+     * <p>The default does nothing, which suits a command that runs inside another program. {@code
+     * ProcessSignals} overrides it.
      */
     default void endAtOnce() {}
 

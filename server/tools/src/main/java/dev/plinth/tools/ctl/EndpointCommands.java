@@ -30,9 +30,13 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** The commands {@code endpoint health}, {@code status} and {@code hashkv}. */
+/**
+ * The commands {@code endpoint health}, {@code status} and {@code hashkv}. They cover only the main
+ * store. So each passes the members' status to a {@link MainStoreNote}, which tells the user at the
+ * end if the cluster also has keyspaces.
+ */
 record EndpointCommands(CtlContext context) {
-    private static final Flag WAIT =
+    private static final Flag WAIT_FOR_WARM_UP =
             Flag.duration(
                     "wait-for-warm-up",
                     "0s",
@@ -59,7 +63,7 @@ record EndpointCommands(CtlContext context) {
                                         "health",
                                         "Checks the healthiness of endpoints specified in"
                                                 + " `--endpoints` flag")
-                                .flags(WAIT)
+                                .flags(WAIT_FOR_WARM_UP)
                                 .does(this::health),
                         new Command(
                                         "status",
@@ -88,11 +92,12 @@ record EndpointCommands(CtlContext context) {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         List<String> endpoints = ClusterEndpoints.of(flags, settings);
-        MainStoreNote note = new MainStoreNote();
+        MainStoreNote keyspacesNote = new MainStoreNote();
         BlockingQueue<EndpointHealth> responses = new LinkedBlockingQueue<>();
         for (String endpoint : endpoints) {
             ClientSettings one = settings.withEndpoints(List.of(endpoint));
-            Thread.ofVirtual().start(() -> responses.add(await(flags, one, endpoint, note)));
+            Thread.ofVirtual()
+                    .start(() -> responses.add(awaitHealthy(flags, one, endpoint, keyspacesNote)));
         }
         List<EndpointHealth> inOrderOfCompletion = new ArrayList<>();
         try {
@@ -104,24 +109,28 @@ record EndpointCommands(CtlContext context) {
             throw ToolFailure.error("interrupted");
         }
         printer.endpointHealth(inOrderOfCompletion);
-        note.print(context.console(), MainStoreNote.STATUS);
+        keyspacesNote.print(context.console(), MainStoreNote.STATUS);
         if (!inOrderOfCompletion.stream().allMatch(EndpointHealth::isHealthy)) {
             throw ToolFailure.error("unhealthy cluster");
         }
     }
 
     /**
-     * Checks an endpoint until it is healthy, or the time of {@link #WAIT} is over. Returns the
-     * last result.
+     * Checks an endpoint until it is healthy, or the time of {@link #WAIT_FOR_WARM_UP} is over.
+     * Returns the last result.
      */
-    private static EndpointHealth await(
-            ParsedFlags flags, ClientSettings settings, String endpoint, MainStoreNote note) {
+    private static EndpointHealth awaitHealthy(
+            ParsedFlags flags,
+            ClientSettings settings,
+            String endpoint,
+            MainStoreNote keyspacesNote) {
         long start = System.nanoTime();
-        EndpointHealth health = ask(flags, settings, endpoint, note);
+        EndpointHealth health = checkHealth(flags, settings, endpoint, keyspacesNote);
         try {
-            while (!health.isHealthy() && System.nanoTime() - start < flags.nanos(WAIT.name())) {
+            while (!health.isHealthy()
+                    && System.nanoTime() - start < flags.nanos(WAIT_FOR_WARM_UP.name())) {
                 Thread.sleep(RETRY_MILLIS);
-                health = ask(flags, settings, endpoint, note);
+                health = checkHealth(flags, settings, endpoint, keyspacesNote);
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -129,8 +138,11 @@ record EndpointCommands(CtlContext context) {
         return health;
     }
 
-    private static EndpointHealth ask(
-            ParsedFlags flags, ClientSettings settings, String endpoint, MainStoreNote note) {
+    private static EndpointHealth checkHealth(
+            ParsedFlags flags,
+            ClientSettings settings,
+            String endpoint,
+            MainStoreNote keyspacesNote) {
         long start = System.nanoTime();
         try (EtcdClient client = EtcdClient.brief(settings)) {
             start = System.nanoTime(); // the login does not count
@@ -138,21 +150,25 @@ record EndpointCommands(CtlContext context) {
             requireQuorum(client, deadline);
             long took = System.nanoTime() - start;
             String alarms = alarms(client, deadline);
-            boolean needsWarmth = flags.nanos(WAIT.name()) > 0;
-            // If the member refuses the status call, it must not count as warmed up.
+            boolean requiresWarmUp = flags.nanos(WAIT_FOR_WARM_UP.name()) > 0;
+            // ask() returns an empty status if the call fails. The member must then not count as
+            // warmed up, so in that mode call status(), which throws.
             StatusResponse status =
-                    needsWarmth ? note.read(status(client, deadline)) : note.ask(client, deadline);
+                    requiresWarmUp
+                            ? keyspacesNote.read(status(client, deadline))
+                            : keyspacesNote.ask(client, deadline);
             String errors = alarms.isEmpty() ? shortages(status) : alarms;
-            if (errors.isEmpty() && needsWarmth && WarmUpStatus.isIn(status)) {
+            if (errors.isEmpty() && requiresWarmUp && WarmUpStatus.isIn(status)) {
                 errors = "the member is still warming up";
             }
             return new EndpointHealth(endpoint, errors.isEmpty(), took, errors);
         } catch (CallFailure e) {
-            return new EndpointHealth(endpoint, false, System.nanoTime() - start, e.text());
+            return new EndpointHealth(
+                    endpoint, /* isHealthy= */ false, System.nanoTime() - start, e.text());
         } catch (RuntimeException e) {
             // Without a response, the command would wait for this endpoint for ever.
             return new EndpointHealth(
-                    endpoint, false, System.nanoTime() - start, String.valueOf(e));
+                    endpoint, /* isHealthy= */ false, System.nanoTime() - start, String.valueOf(e));
         }
     }
 
@@ -218,7 +234,7 @@ record EndpointCommands(CtlContext context) {
         ClientSettings settings = context.settings(flags);
         Printer printer = context.output(flags).printer();
         List<String> failures = new ArrayList<>();
-        MainStoreNote note = new MainStoreNote();
+        MainStoreNote keyspacesNote = new MainStoreNote();
         List<EndpointStatus> responses =
                 askAll(
                         flags,
@@ -227,12 +243,13 @@ record EndpointCommands(CtlContext context) {
                         failures,
                         (client, endpoint) ->
                                 new EndpointStatus(
-                                        endpoint, note.read(status(client, deadline(flags)))));
+                                        endpoint,
+                                        keyspacesNote.read(status(client, deadline(flags)))));
         // If every server failed, people do not need an empty table, but programs expect a list.
         if (!responses.isEmpty() || failures.isEmpty() || !printer.isForPeople()) {
             printer.endpointStatus(responses);
         }
-        note.print(context.console(), MainStoreNote.STATUS);
+        keyspacesNote.print(context.console(), MainStoreNote.STATUS);
         if (!failures.isEmpty()) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
@@ -243,7 +260,7 @@ record EndpointCommands(CtlContext context) {
         Printer printer = context.output(flags).printer();
         HashKVRequest request = HashKVRequest.newBuilder().setRevision(flags.number("rev")).build();
         List<String> failures = new ArrayList<>();
-        MainStoreNote note = new MainStoreNote();
+        MainStoreNote keyspacesNote = new MainStoreNote();
         List<EndpointHash> responses =
                 askAll(
                         flags,
@@ -259,11 +276,11 @@ record EndpointCommands(CtlContext context) {
                                                     request,
                                                     deadline(flags)),
                                             request.getRevision());
-                            var _ = note.ask(client);
+                            var _ = keyspacesNote.ask(client);
                             return hash;
                         });
         printer.endpointHash(responses);
-        note.print(context.console(), MainStoreNote.ENDPOINTS);
+        keyspacesNote.print(context.console(), MainStoreNote.ENDPOINTS);
         if (!failures.isEmpty()) {
             throw ToolFailure.error(failures.getLast());
         }

@@ -114,9 +114,9 @@ final class GlobalFlags {
     }
 
     /**
-     * Variables that start with {@code ETCDCTL_} but mean nothing. The result leaves out those that
-     * {@code watch} reads although no flag belongs to them, and {@code ETCDCTL_API}, which scripts
-     * still set for old releases.
+     * Returns the variables that start with {@code ETCDCTL_} but mean nothing. The result leaves
+     * out those that {@code watch} reads although no flag belongs to them, and {@code ETCDCTL_API},
+     * which scripts still set for old releases.
      */
     static List<String> unknownVariables(List<Flag> shared, Map<String, String> environment) {
         List<String> known = shared.stream().map(GlobalFlags::variable).toList();
@@ -145,10 +145,10 @@ final class GlobalFlags {
                 flags.nanos("dial-timeout"),
                 flags.nanos("keepalive-time"),
                 flags.nanos("keepalive-timeout"),
-                false,
+                /* probesIdle= */ false,
                 send,
                 receive,
-                tls(flags, ""),
+                tls(flags, /* prefix= */ ""),
                 credentials.user(),
                 credentials.password(),
                 flags.text("auth-jwt-token"));
@@ -158,25 +158,29 @@ final class GlobalFlags {
      * The TLS files from the flags; null for a connection without TLS. Naming a file turns TLS on,
      * whatever {@code --insecure-transport} says.
      *
-     * @param prefix at the start of the flags' names: {@code dest-} for the second cluster of
-     *     {@code make-mirror}, otherwise empty
+     * @param prefix the start of the flags' names: {@code dest-} for the second cluster of {@code
+     *     make-mirror}, otherwise empty
      */
     static @Nullable TlsFiles tls(ParsedFlags flags, String prefix) throws ToolFailure {
         String certificate = file(flags, prefix + "cert");
         String key = file(flags, prefix + "key");
         String authorities = file(flags, prefix + "cacert");
-        boolean skips = prefix.isEmpty() && flags.isOn("insecure-skip-tls-verify");
-        boolean isAsked =
-                !certificate.isEmpty() || !key.isEmpty() || !authorities.isEmpty() || skips;
-        if (isAsked) {
+        boolean skipsVerification = prefix.isEmpty() && flags.isOn("insecure-skip-tls-verify");
+        boolean hasTlsFlags =
+                !certificate.isEmpty()
+                        || !key.isEmpty()
+                        || !authorities.isEmpty()
+                        || skipsVerification;
+        if (hasTlsFlags) {
             if (certificate.isEmpty() != key.isEmpty()) {
                 throw ToolFailure.arguments(
                         "KeyFile and CertFile must both be present[key: %s, cert: %s]"
                                 .formatted(key, certificate));
             }
             TlsFileCheck.require(certificate, key, authorities);
-            return TlsFlags.files(certificate, key, authorities, skips);
+            return TlsFlags.files(certificate, key, authorities, skipsVerification);
         }
+        // TlsFiles.NONE means TLS without files, which trusts the system's authorities.
         return flags.isOn(prefix + "insecure-transport") ? null : TlsFiles.NONE;
     }
 

@@ -20,7 +20,8 @@ import dev.plinth.tools.diagnostics.Top;
  * This class has no lambdas: it runs at every start of the tool, and linking a lambda takes time.
  */
 record InsightCommands(CtlContext context) implements Command.Action {
-    private static final ArgumentCount PREFIX = new ArgumentCount(0, 1);
+    private static final ArgumentCount OPTIONAL_PREFIX =
+            new ArgumentCount(/* min= */ 0, /* max= */ 1);
     private static final Flag DEPTH =
             Flag.count(
                     "depth",
@@ -34,7 +35,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                         Shows keys, live bytes and bytes of history per prefix, largest first.
                         History is what a compaction would free. etcd does not tell it, except in a snapshot (--file).
                         """)
-                .arguments(PREFIX)
+                .arguments(OPTIONAL_PREFIX)
                 .flags(
                         KeyspaceCommand.CHOICE,
                         DEPTH,
@@ -55,7 +56,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
                         Shows calls, bytes, time and watchers for each interval, until it is interrupted.
                         With a prefix, only calls for its keys count. A member knows only the calls that it receives: see --cluster.
                         """)
-                .arguments(PREFIX)
+                .arguments(OPTIONAL_PREFIX)
                 .flags(
                         DEPTH,
                         Flag.count("limit", 5, "number of rows in each table"),
@@ -110,6 +111,7 @@ record InsightCommands(CtlContext context) implements Command.Action {
     public void run(ParsedFlags flags) throws ToolFailure, CommandFailure {
         Console console = context.console();
         ClientSettings settings = context.settings(flags);
+        // These commands have nothing to clean up, so a signal may end them at once.
         context.signals().endAtOnce();
         switch (flags.command().name()) {
             case "du" -> new Du(flags, console).run(settings, context.directory());

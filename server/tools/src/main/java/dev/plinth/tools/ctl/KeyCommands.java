@@ -75,7 +75,7 @@ record KeyCommands(CtlContext context) {
         }
         context.run(
                 flags,
-                !flags.isOn("stream"),
+                /* isBrief= */ !flags.isOn("stream"),
                 session -> {
                     RangeResponse response =
                             flags.isOn("stream")
@@ -154,7 +154,7 @@ record KeyCommands(CtlContext context) {
                     // A physical compaction ends when all old revisions are deleted, which may
                     // take long.
                     if (flags.isOn("physical")) {
-                        session.patientCall(KVGrpc.getCompactMethod(), request);
+                        session.callWithoutDeadline(KVGrpc.getCompactMethod(), request);
                     } else {
                         session.call(KVGrpc.getCompactMethod(), request);
                     }

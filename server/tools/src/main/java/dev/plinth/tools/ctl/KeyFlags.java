@@ -57,10 +57,10 @@ final class KeyFlags {
         Flag.bool("range", "delete range of keys without delay")
     };
 
-    private static final long SECOND_THOUGHT_SECONDS = 2;
-    private static final String BOTH =
+    private static final long RANGE_DELETE_DELAY_SECONDS = 2;
+    private static final String PREFIX_AND_FROM_KEY =
             "`--prefix` and `--from-key` cannot be set at the same time, choose one";
-    private static final String TOO_MANY =
+    private static final String TOO_MANY_ARGUMENTS =
             "too many arguments, only accept one argument when `--prefix` or `--from-key` is set";
 
     private KeyFlags() {}
@@ -72,7 +72,7 @@ final class KeyFlags {
     /**
      * A range of keys.
      *
-     * @param end the first key behind the range; empty for a single key, and one zero byte for all
+     * @param end the first key after the range; empty for a single key, and one zero byte for all
      *     keys from {@code key} on
      */
     record Range(ByteString key, ByteString end) {
@@ -98,7 +98,7 @@ final class KeyFlags {
         boolean isFromKey = flags.isOn("from-key");
         if (words.size() > 1) {
             if (isPrefix || isFromKey) {
-                throw ToolFailure.arguments(TOO_MANY);
+                throw ToolFailure.arguments(TOO_MANY_ARGUMENTS);
             }
             return new Range(bytes(words.get(0)), bytes(words.get(1)));
         }
@@ -132,7 +132,7 @@ final class KeyFlags {
                     "get command needs one argument as key and an optional argument as range_end");
         }
         if (flags.isOn("prefix") && flags.isOn("from-key")) {
-            throw ToolFailure.arguments(BOTH);
+            throw ToolFailure.arguments(PREFIX_AND_FROM_KEY);
         }
         if (flags.isOn("keys-only") && flags.isOn("count-only")) {
             throw ToolFailure.arguments(
@@ -195,7 +195,12 @@ final class KeyFlags {
         };
     }
 
-    /** Returns the lower limit for a revision. Fails if the upper limit is lower. */
+    /**
+     * Returns the value of {@code --min-KIND-rev}. Fails if {@code --max-KIND-rev} is lower.
+     *
+     * @param kind "create" or "mod", as in the names of the flags
+     * @param title the same word as the error message spells it
+     */
     private static long checkedMin(ParsedFlags flags, String kind, String title)
             throws ToolFailure {
         long min = flags.number("min-" + kind + "-rev");
@@ -268,7 +273,7 @@ final class KeyFlags {
                     "del command needs one argument as key and an optional argument as range_end");
         }
         if (flags.isOn("prefix") && flags.isOn("from-key")) {
-            throw ToolFailure.arguments(BOTH);
+            throw ToolFailure.arguments(PREFIX_AND_FROM_KEY);
         }
         Range range = range(flags);
         if (words.size() == 2 && !flags.isOn("range")) {
@@ -279,7 +284,7 @@ final class KeyFlags {
                                             GoText.quote(RawText.encode(words.get(1))))
                             + " command within next 2 seconds to cancel. You can provide `--range`"
                             + " flag to avoid the delay.");
-            awaitSecondThought();
+            delayRangeDelete();
         }
         return DeleteRangeRequest.newBuilder()
                 .setKey(range.key())
@@ -289,9 +294,9 @@ final class KeyFlags {
     }
 
     /** Waits a moment, in which the user may still interrupt the command. */
-    private static void awaitSecondThought() throws ToolFailure {
+    private static void delayRangeDelete() throws ToolFailure {
         try {
-            TimeUnit.SECONDS.sleep(SECOND_THOUGHT_SECONDS);
+            TimeUnit.SECONDS.sleep(RANGE_DELETE_DELAY_SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw ToolFailure.error("interrupted");

@@ -24,7 +24,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                     "",
                     "use this keyspace instead of the main store, as root of the main store");
 
-    private static final ArgumentCount NAME = ArgumentCount.exactly(1);
+    private static final ArgumentCount ONE_NAME = ArgumentCount.exactly(1);
     private static final Flag FORCE =
             Flag.bool("force", "go on even if that shuts connected clients out of their store");
     private static final Flag ID =
@@ -62,12 +62,12 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
 
     private Command create() {
         return withSource(
-                        subcommand("create <name>", "Creates a keyspace", NAME),
+                        subcommand("create <name>", "Creates a keyspace", ONE_NAME),
                         Flag.text(
                                 "from",
                                 "",
                                 "fill it from this snapshot file or data directory, or from the backup at this --backup-url"),
-                        0)
+                        /* defaultBump= */ 0)
                 .describe(
                         """
                         Creates a keyspace, and prints how clients connect. It needs a port, a server name or a client name.
@@ -109,7 +109,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
         return subcommand(
                         "status [name]",
                         "Asks all members how keyspaces are doing",
-                        new ArgumentCount(0, 1))
+                        new ArgumentCount(/* min= */ 0, /* max= */ 1))
                 .describe(
                         """
                         Shows a keyspace on each member, or one line for each keyspace.
@@ -119,7 +119,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
     }
 
     private Command update() {
-        return subcommand("update <name>", "Changes the port, the names or the quota", NAME)
+        return subcommand("update <name>", "Changes the port, the names or the quota", ONE_NAME)
                 .describe(
                         """
                         Changes a keyspace, or the names that lead to the main store. What no flag names stays as it is.
@@ -151,7 +151,8 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
     }
 
     private Command delete() {
-        return subcommand("delete <name>", "Stops a keyspace, and deletes its files later", NAME)
+        return subcommand(
+                        "delete <name>", "Stops a keyspace, and deletes its files later", ONE_NAME)
                 .describe(
                         """
                         Stops a keyspace at once, after asking for its name again. While its files are kept, undelete brings it back.
@@ -163,7 +164,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
     }
 
     private Command undelete() {
-        return subcommand("undelete <name>", "Brings a deleted keyspace back", NAME)
+        return subcommand("undelete <name>", "Brings a deleted keyspace back", ONE_NAME)
                 .flags(ID, FORCE);
     }
 
@@ -171,7 +172,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
         return subcommand(
                         "repair <name>",
                         "Replaces one member's replica with a copy of the others",
-                        NAME)
+                        ONE_NAME)
                 .flags(
                         Flag.text(
                                 "member",
@@ -181,7 +182,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
     }
 
     private Command disarm() {
-        return subcommand("disarm <name>", "Disarms a keyspace's alarms", NAME)
+        return subcommand("disarm <name>", "Disarms a keyspace's alarms", ONE_NAME)
                 .describe(
                         """
                         Disarms a keyspace's alarms like alarm disarm, without the credentials of its tenant.
@@ -207,13 +208,13 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                         subcommand(
                                 "restore <name>",
                                 "Replaces a keyspace's content with a snapshot or an earlier moment",
-                                NAME),
+                                ONE_NAME),
                         Flag.text(
                                         "from",
                                         "",
                                         "a snapshot file, the folder of a stopped replica, or the members' --backup-url")
                                 .required(),
-                        1_000_000_000)
+                        /* defaultBump= */ 1_000_000_000)
                 .describe(
                         """
                         Replaces all keys, leases and users of a keyspace, after asking for its name again. It serves until then.
@@ -227,10 +228,10 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
     }
 
     /**
-     * Adds the flags that say where the content of a keyspace comes from. {@code bump} is the
-     * default of {@code --bump-revision}.
+     * Adds the flags that say where the content of a keyspace comes from. {@code defaultBump} is
+     * the default of {@code --bump-revision}.
      */
-    private static Command withSource(Command command, Flag from, long bump) {
+    private static Command withSource(Command command, Flag from, long defaultBump) {
         return command.flags(
                 from,
                 Flag.number("to-revision", 0, "take the backup's last state with this revision"),
@@ -249,7 +250,7 @@ record KeyspaceCommand(CtlContext context) implements Command.Action {
                 Flag.text("wal-dir", "", "the --wal-dir of the member whose folder --from names"),
                 Flag.number(
                         "bump-revision",
-                        bump,
+                        defaultBump,
                         "begin this far beyond the last known revision, and mark that compacted"),
                 TIMEOUT);
     }

@@ -55,12 +55,12 @@ record LeaseCommands(CtlContext context) {
                 });
     }
 
-    private static long onlyLease(ParsedFlags flags, String complaint) throws ToolFailure {
+    private static long leaseArgument(ParsedFlags flags, String complaint) throws ToolFailure {
         return Numbers.lease(flags.onlyArgument(complaint), BAD_ID);
     }
 
     private void revoke(ParsedFlags flags) throws ToolFailure {
-        long lease = onlyLease(flags, "lease revoke command needs 1 argument");
+        long lease = leaseArgument(flags, "lease revoke command needs 1 argument");
         LeaseRevokeRequest request = LeaseRevokeRequest.newBuilder().setID(lease).build();
         context.connected(
                 flags,
@@ -77,7 +77,7 @@ record LeaseCommands(CtlContext context) {
     }
 
     private void timeToLive(ParsedFlags flags) throws ToolFailure {
-        long lease = onlyLease(flags, "lease timetolive command needs lease ID as argument");
+        long lease = leaseArgument(flags, "lease timetolive command needs lease ID as argument");
         boolean withKeys = flags.isOn("keys");
         LeaseTimeToLiveRequest request =
                 LeaseTimeToLiveRequest.newBuilder().setID(lease).setKeys(withKeys).build();
@@ -87,7 +87,7 @@ record LeaseCommands(CtlContext context) {
                         orBadConnection(() ->
                                 session.printer()
                                         .leaseTimeToLive(
-                                                session.patientCall(
+                                                session.callWithoutDeadline(
                                                         LeaseGrpc.getLeaseTimeToLiveMethod(),
                                                         request),
                                                 withKeys)));
@@ -100,7 +100,7 @@ record LeaseCommands(CtlContext context) {
                         orBadConnection(() ->
                                 session.printer()
                                         .leaseList(
-                                                session.patientCall(
+                                                session.callWithoutDeadline(
                                                         LeaseGrpc.getLeaseLeasesMethod(),
                                                         LeaseLeasesRequest.getDefaultInstance()))));
     }
@@ -120,7 +120,7 @@ record LeaseCommands(CtlContext context) {
     }
 
     private void keepAlive(ParsedFlags flags) throws ToolFailure {
-        long lease = onlyLease(flags, "lease keep-alive command needs lease ID as argument");
+        long lease = leaseArgument(flags, "lease keep-alive command needs lease ID as argument");
         context.streaming(
                 flags,
                 session -> {
@@ -128,7 +128,7 @@ record LeaseCommands(CtlContext context) {
                         orBadConnection(() -> renewOnce(session, lease));
                     } else {
                         context.signals().endAtOnce();
-                        renewForEver(session, lease);
+                        renewUntilLost(session, lease);
                         session.printer().leaseEnded(lease);
                     }
                 });
@@ -142,7 +142,7 @@ record LeaseCommands(CtlContext context) {
         }
     }
 
-    private static void renewForEver(CtlSession session, long lease) throws ToolFailure {
+    private static void renewUntilLost(CtlSession session, long lease) throws ToolFailure {
         try (KeepAliveResponses renewal = KeepAliveResponses.start(session.client(), lease)) {
             for (LeaseKeepAliveResponse response = renewal.next();
                     response != null;

@@ -53,9 +53,10 @@ record LoadCheckCommands(CtlContext context) {
     private static final int CONNECTIONS_MAX = 16;
 
     /**
-     * A load.
+     * One of the workloads that {@code --load} names.
      *
      * @param size puts per second for {@code perf}, number of keys for {@code datascale}
+     * @param clients the number of concurrent clients
      */
     private record Load(long size, int clients) {}
 
@@ -111,17 +112,17 @@ record LoadCheckCommands(CtlContext context) {
         context.streaming(
                 flags,
                 session -> {
-                    KeyFlags.Range range = freeRange(flags, session);
+                    KeyFlags.Range range = requireEmptyRange(flags, session);
                     LoadResult outcome;
                     try {
                         outcome =
-                                underLoad(
+                                runLoad(
                                         session,
                                         range,
                                         load,
-                                        Long.MAX_VALUE,
+                                        /* total= */ Long.MAX_VALUE,
                                         PERF_NANOS,
-                                        (double) load.size(),
+                                        /* perSecond= */ (double) load.size(),
                                         PERF_KEY_BYTES,
                                         value);
                     } finally {
@@ -135,14 +136,15 @@ record LoadCheckCommands(CtlContext context) {
      * Prints the verdict, and throws if the cluster has failed the check. The words are etcdctl's,
      * which is why some failures lack "FAIL:".
      */
-    private static void judge(Console console, LoadResult outcome, long limit) throws ToolFailure {
+    private static void judge(Console console, LoadResult outcome, long targetPerSecond)
+            throws ToolFailure {
         boolean isPassed = true;
         if (printErrors(console, outcome)) {
             console.println("FAIL: too many errors");
             isPassed = false;
         }
         long writes = (long) outcome.perSecond() + 1; // etcdctl adds 1, too
-        if (outcome.perSecond() / limit <= THROUGHPUT_SHARE_MIN) {
+        if (outcome.perSecond() / targetPerSecond <= THROUGHPUT_SHARE_MIN) {
             console.println("FAIL: Throughput too low: " + writes + " writes/s");
             isPassed = false;
         } else {
@@ -196,7 +198,7 @@ record LoadCheckCommands(CtlContext context) {
         context.streaming(
                 flags,
                 session -> {
-                    KeyFlags.Range range = freeRange(flags, session);
+                    KeyFlags.Range range = requireEmptyRange(flags, session);
                     Console console = session.console();
                     String endpoint = session.client().settings().endpoints().getFirst();
                     TlsFiles tls = session.client().settings().tls();
@@ -214,13 +216,13 @@ record LoadCheckCommands(CtlContext context) {
                     double after;
                     try {
                         outcome =
-                                underLoad(
+                                runLoad(
                                         session,
                                         range,
                                         load,
-                                        load.size(),
-                                        Long.MAX_VALUE,
-                                        0,
+                                        /* total= */ load.size(),
+                                        /* durationNanos= */ Long.MAX_VALUE,
+                                        /* perSecond= */ 0,
                                         SCALE_BYTES,
                                         ByteString.copyFrom(value));
                         after = ServerMemory.residentBytes(endpoint, tls);
@@ -240,6 +242,7 @@ record LoadCheckCommands(CtlContext context) {
 
     // ---------------------------------------------------------------- what both share
 
+    /** Prints the errors of the puts. Returns whether there were any. */
     private static boolean printErrors(Console console, LoadResult outcome) {
         Map<String, Integer> errors = outcome.latencies().errors();
         errors.forEach((error, count) -> console.println("FAIL: ERROR(" + error + ") -> " + count));
@@ -247,7 +250,7 @@ record LoadCheckCommands(CtlContext context) {
     }
 
     /** Returns the range for the check's keys. Fails if it contains keys. */
-    private static KeyFlags.Range freeRange(ParsedFlags flags, CtlSession session)
+    private static KeyFlags.Range requireEmptyRange(ParsedFlags flags, CtlSession session)
             throws CallFailure, ToolFailure {
         String prefix = flags.text("prefix");
         String whole = prefix.endsWith("/") ? prefix : prefix + "/";
@@ -275,7 +278,7 @@ record LoadCheckCommands(CtlContext context) {
      * @param perSecond highest rate; 0 for no limit
      * @param keyBytes size of a key without the prefix
      */
-    private LoadResult underLoad(
+    private LoadResult runLoad(
             CtlSession session,
             KeyFlags.Range range,
             Load load,
@@ -312,7 +315,7 @@ record LoadCheckCommands(CtlContext context) {
                         try {
                             connections
                                     .get(client % connections.size())
-                                    .call(KVGrpc.getPutMethod(), request, null);
+                                    .call(KVGrpc.getPutMethod(), request, /* deadline= */ null);
                         } finally {
                             puts.readLock().unlock();
                         }
@@ -331,6 +334,10 @@ record LoadCheckCommands(CtlContext context) {
         }
     }
 
+    /**
+     * Returns the prefix, followed by the number in decimal, padded on the left with zero bytes to
+     * a length of {@code bytes}.
+     */
     private static ByteString key(ByteString prefix, long number, int bytes) {
         byte[] text = new byte[bytes];
         byte[] digits = Long.toString(number).getBytes(StandardCharsets.US_ASCII);
@@ -340,7 +347,7 @@ record LoadCheckCommands(CtlContext context) {
 
     private static DeleteRangeResponse delete(CtlSession session, KeyFlags.Range range)
             throws CallFailure {
-        return session.patientCall(
+        return session.callWithoutDeadline(
                 KVGrpc.getDeleteRangeMethod(),
                 DeleteRangeRequest.newBuilder()
                         .setKey(range.key())
@@ -354,7 +361,7 @@ record LoadCheckCommands(CtlContext context) {
         Console console = session.console();
         if (flags.isOn("auto-compact")) {
             console.println("Compacting with revision " + revision);
-            session.patientCall(
+            session.callWithoutDeadline(
                     KVGrpc.getCompactMethod(),
                     CompactionRequest.newBuilder().setRevision(revision).setPhysical(true).build());
             console.println("Compacted with revision " + revision);
@@ -369,7 +376,7 @@ record LoadCheckCommands(CtlContext context) {
                     client.call(
                             MaintenanceGrpc.getDefragmentMethod(),
                             DefragmentRequest.getDefaultInstance(),
-                            null);
+                            /* deadline= */ null);
                 }
                 console.println("Defragmented " + GoText.quote(endpoint));
             }

@@ -21,7 +21,7 @@ import java.util.concurrent.Semaphore;
  * The command {@code lock}: holds a lock while a program runs, or until the user ends the command.
  */
 record LockCommand(CtlContext context) {
-    /** The exit code of etcdctl if a signal ended the program. */
+    /** The exit code with which etcdctl ends if a signal has ended the user's program. */
     private static final int SIGNALLED_CODE = 255;
 
     Command command() {
@@ -53,20 +53,22 @@ record LockCommand(CtlContext context) {
         ContenderQueue.Place place = queue.enter(lease.lease(), ByteString.EMPTY).place();
         // A signal needs this permit to release the lock. The main thread takes it before it runs
         // the program, so that the program keeps the lock until it ends.
-        Semaphore release = new Semaphore(1);
+        Semaphore releasePermit = new Semaphore(1);
         try (EndSignals.Registration _ =
-                context.signals().onEnd(() -> leaveOnSignal(queue, place, release))) {
-            RangeResponse turn = queue.awaitTurn(place);
-            if (turn == null) {
+                context.signals().onEnd(() -> leaveOnSignal(queue, place, releasePermit))) {
+            // Wait for the lock. The result is null if this client has lost its place in the queue.
+            RangeResponse ownKey = queue.awaitTurn(place);
+            if (ownKey == null) {
                 throw ToolFailure.error("mutex: session is expired");
             }
             if (words.size() > 1) {
-                release.acquire();
-                runProgram(session, turn, words.subList(1, words.size()));
+                releasePermit.acquire();
+                runProgram(session, ownKey, words.subList(1, words.size()));
                 return;
             }
-            session.printer().range(turn);
+            session.printer().range(ownKey);
             session.console().flush();
+            // Hold the lock until the lease is lost, or a signal ends the process.
             lease.lost().join();
             throw ToolFailure.error("session expired");
         } finally {
@@ -79,9 +81,11 @@ record LockCommand(CtlContext context) {
      * program still needs the lock, and the process ends after it, with its exit code.
      */
     private static void leaveOnSignal(
-            ContenderQueue<CallFailure> queue, ContenderQueue.Place place, Semaphore release) {
+            ContenderQueue<CallFailure> queue,
+            ContenderQueue.Place place,
+            Semaphore releasePermit) {
         try {
-            release.acquire();
+            releasePermit.acquire();
             leave(queue, place);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
@@ -93,15 +97,15 @@ record LockCommand(CtlContext context) {
         try {
             var _ = queue.leave(place);
         } catch (CallFailure _) {
-            // The lease's end deletes the key.
+            // The key is deleted anyway when its lease expires.
         }
     }
 
-    private void runProgram(CtlSession session, RangeResponse turn, List<String> program)
+    private void runProgram(CtlSession session, RangeResponse ownKey, List<String> program)
             throws ToolFailure {
         Map<String, String> variables = new HashMap<>();
-        variables.put("ETCD_LOCK_KEY", RawText.decode(turn.getKvs(0).getKey().toByteArray()));
-        variables.put("ETCD_LOCK_REV", Long.toString(turn.getHeader().getRevision()));
+        variables.put("ETCD_LOCK_KEY", RawText.decode(ownKey.getKvs(0).getKey().toByteArray()));
+        variables.put("ETCD_LOCK_REV", Long.toString(ownKey.getHeader().getRevision()));
         // Inherited variables take precedence.
         variables.keySet().removeAll(context.environment().keySet());
         ChildProcess.End end;

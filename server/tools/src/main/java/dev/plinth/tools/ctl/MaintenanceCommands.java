@@ -27,7 +27,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The commands {@code alarm}, {@code defrag}, {@code move-leader}, {@code upgrade} and {@code
- * downgrade}.
+ * downgrade}. The first three cover only the main store, so a {@link MainStoreNote} tells the user
+ * if the cluster also has keyspaces.
  */
 record MaintenanceCommands(CtlContext context) {
     // ---------------------------------------------------------------- alarm
@@ -93,7 +94,7 @@ record MaintenanceCommands(CtlContext context) {
         context.output(flags); // refuses an unknown --write-out, though no result uses it
         context.signals().endAtOnce();
         boolean isFailed = false;
-        MainStoreNote note = new MainStoreNote();
+        MainStoreNote keyspacesNote = new MainStoreNote();
         for (String endpoint : ClusterEndpoints.of(flags, settings)) {
             long start = System.nanoTime();
             try (EtcdClient client =
@@ -108,7 +109,7 @@ record MaintenanceCommands(CtlContext context) {
                                 "Finished defragmenting etcd member[%s]. took %s"
                                         .formatted(endpoint, since(start)));
                 context.console().flush();
-                var _ = note.ask(client);
+                var _ = keyspacesNote.ask(client);
             } catch (CallFailure e) {
                 context.console()
                         .error(
@@ -117,7 +118,7 @@ record MaintenanceCommands(CtlContext context) {
                 isFailed = true;
             }
         }
-        note.print(context.console(), MainStoreNote.ENDPOINTS);
+        keyspacesNote.print(context.console(), MainStoreNote.ENDPOINTS);
         if (isFailed) {
             throw ToolFailure.silent(ToolFailure.ERROR);
         }
@@ -141,7 +142,8 @@ record MaintenanceCommands(CtlContext context) {
         try {
             target =
                     GoNumbers.parseUint(
-                            flags.onlyArgument("move-leader command needs 1 argument"), 16);
+                            flags.onlyArgument("move-leader command needs 1 argument"),
+                            /* base= */ 16);
         } catch (CommandFailure e) {
             throw ToolFailure.arguments(String.valueOf(e.getMessage()));
         }
@@ -185,9 +187,10 @@ record MaintenanceCommands(CtlContext context) {
                                 MaintenanceGrpc.getMoveLeaderMethod(),
                                 request,
                                 session.deadline()));
-        MainStoreNote note = new MainStoreNote();
-        var _ = note.read(status);
-        note.print(session.console(), "Their leaders spread over the members by themselves.");
+        MainStoreNote keyspacesNote = new MainStoreNote();
+        var _ = keyspacesNote.read(status);
+        keyspacesNote.print(
+                session.console(), "Their leaders spread over the members by themselves.");
         return true;
     }
 
@@ -202,6 +205,7 @@ record MaintenanceCommands(CtlContext context) {
     }
 
     private void runUpgrade(ParsedFlags flags) throws ToolFailure {
+        // An upgrade uses the Downgrade call, with an action that only Plinth knows.
         DowngradeRequest request =
                 DowngradeRequest.newBuilder()
                         .setActionValue(Upgrades.ACTION)
@@ -235,12 +239,15 @@ record MaintenanceCommands(CtlContext context) {
                 .add(
                         new Command("cancel", "Cancel the ongoing downgrade action to cluster")
                                 .does(flags ->
-                                        step(flags, DowngradeRequest.DowngradeAction.CANCEL, "")),
+                                        callDowngrade(
+                                                flags,
+                                                DowngradeRequest.DowngradeAction.CANCEL,
+                                                /* version= */ "")),
                         new Command(
                                         "enable <TARGET_VERSION>",
                                         "Start a downgrade action to cluster")
                                 .does(flags ->
-                                        step(
+                                        callDowngrade(
                                                 flags,
                                                 DowngradeRequest.DowngradeAction.ENABLE,
                                                 target(flags))),
@@ -248,7 +255,7 @@ record MaintenanceCommands(CtlContext context) {
                                         "validate <TARGET_VERSION>",
                                         "Validate downgrade capability before starting downgrade")
                                 .does(flags ->
-                                        step(
+                                        callDowngrade(
                                                 flags,
                                                 DowngradeRequest.DowngradeAction.VALIDATE,
                                                 target(flags))));
@@ -264,7 +271,8 @@ record MaintenanceCommands(CtlContext context) {
         return flags.arguments().getFirst();
     }
 
-    private void step(ParsedFlags flags, DowngradeRequest.DowngradeAction action, String version)
+    private void callDowngrade(
+            ParsedFlags flags, DowngradeRequest.DowngradeAction action, String version)
             throws ToolFailure {
         DowngradeRequest request =
                 DowngradeRequest.newBuilder().setAction(action).setVersion(version).build();

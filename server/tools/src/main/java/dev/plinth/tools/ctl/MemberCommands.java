@@ -146,12 +146,12 @@ record MemberCommands(CtlContext context) {
         console.println("ETCD_INITIAL_CLUSTER_STATE=\"existing\"");
     }
 
-    private static long onlyMember(ParsedFlags flags) throws ToolFailure {
+    private static long memberIdArgument(ParsedFlags flags) throws ToolFailure {
         return Numbers.member(flags.onlyArgument("member ID is not provided"));
     }
 
     private void remove(ParsedFlags flags) throws ToolFailure {
-        long id = onlyMember(flags);
+        long id = memberIdArgument(flags);
         MemberRemoveRequest request = MemberRemoveRequest.newBuilder().setID(id).build();
         context.call(
                 flags,
@@ -161,7 +161,7 @@ record MemberCommands(CtlContext context) {
     }
 
     private void promote(ParsedFlags flags) throws ToolFailure {
-        long id = onlyMember(flags);
+        long id = memberIdArgument(flags);
         MemberPromoteRequest request = MemberPromoteRequest.newBuilder().setID(id).build();
         context.call(
                 flags,
@@ -171,7 +171,7 @@ record MemberCommands(CtlContext context) {
     }
 
     private void update(ParsedFlags flags) throws ToolFailure {
-        long id = onlyMember(flags);
+        long id = memberIdArgument(flags);
         String text = flags.text("peer-urls");
         if (text.isEmpty()) {
             throw ToolFailure.arguments("member peer urls not provided");

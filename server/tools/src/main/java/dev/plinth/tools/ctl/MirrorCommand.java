@@ -128,25 +128,27 @@ record MirrorCommand(CtlContext context) {
         private final long copiedRevision;
 
         private final int operationsMax;
-        private long total;
+        private long copiedCount;
         private long reportAtNanos = System.nanoTime() + REPORT_NANOS;
 
         Mirror(CtlSession source, EtcdClient destination, ParsedFlags flags) {
             this.source = source;
             this.destination = destination;
             this.prefix = KeyFlags.bytes(flags.text("prefix"));
-            // With --rev, etcdctl drops the prefix unasked, and so overwrites other keys.
-            String other = flags.text("dest-prefix");
+            // Keep the prefix unless a flag changes it. This differs from etcdctl, which drops the
+            // prefix with --rev, and so overwrites other keys.
+            String destPrefix = flags.text("dest-prefix");
             this.newPrefix =
-                    other.isEmpty() && !flags.isOn("no-dest-prefix")
+                    destPrefix.isEmpty() && !flags.isOn("no-dest-prefix")
                             ? prefix
-                            : KeyFlags.bytes(other);
+                            : KeyFlags.bytes(destPrefix);
+            // --rev is the first revision to copy.
             this.copiedRevision = Math.max(0, flags.number("rev") - 1);
             this.operationsMax = Math.clamp(flags.number("max-txn-ops"), 1, 1 << 20);
         }
 
         void run() throws CallFailure, ToolFailure, InterruptedException {
-            long revision = copiedRevision == 0 ? copyBase() : copiedRevision;
+            long revision = copiedRevision == 0 ? copyAllKeys() : copiedRevision;
             KeyFlags.Range range = range();
             WatchCreateRequest request =
                     WatchCreateRequest.newBuilder()
@@ -155,7 +157,9 @@ record MirrorCommand(CtlContext context) {
                             .setStartRevision(revision + 1)
                             .build();
             BlockingQueue<WatchUpdate> updates = new LinkedBlockingQueue<>();
-            try (Watch _ = Watch.start(source.client(), request, false, updates::add)) {
+            try (Watch _ =
+                    Watch.start(
+                            source.client(), request, /* requiresLeader= */ false, updates::add)) {
                 while (true) {
                     WatchUpdate update =
                             updates.poll(
@@ -166,7 +170,7 @@ record MirrorCommand(CtlContext context) {
                         case WatchUpdate.Ended ended -> throw ToolFailure.error(ended.reason());
                         case null -> {} // nothing has changed, but a report is due
                     }
-                    report();
+                    reportIfDue();
                 }
             }
         }
@@ -178,7 +182,7 @@ record MirrorCommand(CtlContext context) {
         }
 
         /** Copies all keys in pages, as of one revision. Returns that revision. */
-        private long copyBase() throws CallFailure {
+        private long copyAllKeys() throws CallFailure {
             KeyFlags.Range range = range();
             RangeRequest.Builder page =
                     RangeRequest.newBuilder()
@@ -187,14 +191,15 @@ record MirrorCommand(CtlContext context) {
                             .setLimit(PAGE_KEYS);
             boolean hasMore = true;
             while (hasMore) {
-                RangeResponse response = source.patientCall(KVGrpc.getRangeMethod(), page.build());
+                RangeResponse response =
+                        source.callWithoutDeadline(KVGrpc.getRangeMethod(), page.build());
                 if (page.getRevision() == 0) {
                     page.setRevision(response.getHeader().getRevision());
                 }
                 for (KeyValue pair : response.getKvsList()) {
-                    destination.call(KVGrpc.getPutMethod(), put(pair), null);
-                    total++;
-                    report();
+                    destination.call(KVGrpc.getPutMethod(), put(pair), /* deadline= */ null);
+                    copiedCount++;
+                    reportIfDue();
                 }
                 hasMore = response.getMore() && response.getKvsCount() > 0;
                 if (hasMore) {
@@ -225,13 +230,13 @@ record MirrorCommand(CtlContext context) {
             long lastRevision = 0;
             for (Event event : response.getEventsList()) {
                 long revision = event.getKv().getModRevision();
-                boolean isNext = lastRevision != 0 && revision > lastRevision;
-                if (isNext || txn.getSuccessCount() == operationsMax) {
+                boolean startsNewRevision = lastRevision != 0 && revision > lastRevision;
+                if (startsNewRevision || txn.getSuccessCount() == operationsMax) {
                     commit(txn);
                 }
                 lastRevision = revision;
                 txn.addSuccess(operation(event));
-                total++;
+                copiedCount++;
             }
             commit(txn);
         }
@@ -249,17 +254,19 @@ record MirrorCommand(CtlContext context) {
             };
         }
 
+        /** Sends the transaction unless it is empty, and clears the builder. */
         private void commit(TxnRequest.Builder txn) throws CallFailure {
             if (txn.getSuccessCount() > 0) {
-                destination.call(KVGrpc.getTxnMethod(), txn.build(), null);
+                destination.call(KVGrpc.getTxnMethod(), txn.build(), /* deadline= */ null);
                 txn.clear();
             }
         }
 
-        private void report() {
+        /** Prints the number of keys and events copied so far, every 30 seconds. */
+        private void reportIfDue() {
             if (System.nanoTime() - reportAtNanos >= 0) {
                 reportAtNanos += REPORT_NANOS;
-                source.console().println(Long.toString(total));
+                source.console().println(Long.toString(copiedCount));
                 source.console().flush();
             }
         }

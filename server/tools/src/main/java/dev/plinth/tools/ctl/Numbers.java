@@ -11,7 +11,7 @@ final class Numbers {
     /**
      * Parses a lease id in hexadecimal.
      *
-     * @param messageFormat of the failure; its {@code %s} becomes the reason
+     * @param messageFormat the message of a failure; its {@code %s} becomes the reason
      */
     static long lease(String text, String messageFormat) throws ToolFailure {
         try {
@@ -22,8 +22,8 @@ final class Numbers {
     }
 
     /**
-     * Parses the lease id of a comparison. It is decimal unless it looks like those that {@code
-     * lease grant} prints: with a letter, or padded with zeros to 16 digits.
+     * Parses the lease id in a comparison of {@code ctl txn}. It is decimal unless it looks like
+     * those that {@code lease grant} prints: with a letter, or padded with zeros to 16 digits.
      */
     static long comparedLease(String text) throws CommandFailure {
         return GoNumbers.parseInt(

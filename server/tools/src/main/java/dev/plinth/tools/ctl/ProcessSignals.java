@@ -6,9 +6,9 @@ import java.lang.reflect.Method;
 import java.util.List;
 
 /**
- * Handles the signals that end this process, such as Ctrl-C. Both methods end the process without
- * the JVM's own exit. Even {@link Runtime#halt} waits for up to 300 ms while a thread is in a
- * system call, and the thread of a connection always is.
+ * Handles the signals that end this process, such as Ctrl-C. With either method, the process ends
+ * without the JVM's own exit, because that is slow: even {@link Runtime#halt} waits for up to 300
+ * ms while a thread is in a system call, and the thread of a connection always is.
  */
 final class ProcessSignals implements EndSignals {
     @Override
@@ -17,13 +17,14 @@ final class ProcessSignals implements EndSignals {
                 new Thread(
                         () -> {
                             release.run();
-                            // Otherwise, the exit code would be 128 plus the signal's number.
+                            // Call _exit(0) of the C library. Otherwise, the exit code would be 128
+                            // plus the signal's number.
                             BlockedOutput.exit(0);
                         },
                         "end");
         Runtime.getRuntime().addShutdownHook(hook);
         // The first call of the C library takes about as long as the JVM would wait. So make a call
-        // without effect now, in the background.
+        // without effect now, in the background: exists() only polls the output streams.
         Thread.ofPlatform().daemon().name("link").start(BlockedOutput::exists);
         return () -> {
             try {
@@ -41,7 +42,8 @@ final class ProcessSignals implements EndSignals {
     @Override
     public void endAtOnce() {
         if (ProcessHandle.current().pid() == 1) {
-            // The kernel drops a signal to a container's first process unless that handles it.
+            // The kernel drops a signal to a container's first process unless that process has a
+            // handler. So keep the JVM's handlers.
             return;
         }
         // Use reflection, because javac warns of every direct use of sun.misc.Signal, and a call of

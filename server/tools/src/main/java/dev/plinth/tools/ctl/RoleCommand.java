@@ -24,7 +24,7 @@ import java.util.Locale;
  * grant-permission} and {@code revoke-permission}.
  */
 record RoleCommand(CtlContext context) {
-    private static final Flag[] RANGE = {
+    private static final Flag[] RANGE_FLAGS = {
         Flag.bool("prefix", "the permission is about all keys that begin with the key"),
         Flag.bool("from-key", "the permission is about all keys from the key on")
     };
@@ -40,36 +40,39 @@ record RoleCommand(CtlContext context) {
                                         "grant-permission [options] <role name> <permission type>"
                                                 + " <key> [endkey]",
                                         "Grants a key to a role")
-                                .flags(RANGE)
+                                .flags(RANGE_FLAGS)
                                 .does(this::grant),
                         new Command("list", "Lists all roles").does(this::list),
                         new Command(
                                         "revoke-permission <role name> <key> [endkey]",
                                         "Revokes a key from a role")
-                                .flags(RANGE)
+                                .flags(RANGE_FLAGS)
                                 .does(this::revoke));
     }
 
-    private static String onlyRole(ParsedFlags flags) throws ToolFailure {
+    private static String roleArgument(ParsedFlags flags) throws ToolFailure {
         String command = "role " + flags.command().name();
         return flags.onlyArgument(command + " command requires role name as its argument");
     }
 
     private void add(ParsedFlags flags) throws ToolFailure {
-        String role = onlyRole(flags);
+        String role = roleArgument(flags);
         AuthRoleAddRequest request = AuthRoleAddRequest.newBuilder().setName(role).build();
-        context.told(flags, AuthGrpc.getRoleAddMethod(), request, "Role " + role + " created");
+        context.callAndPrintSentence(
+                flags, AuthGrpc.getRoleAddMethod(), request, "Role " + role + " created");
     }
 
     private void delete(ParsedFlags flags) throws ToolFailure {
-        String role = onlyRole(flags);
+        String role = roleArgument(flags);
         AuthRoleDeleteRequest request = AuthRoleDeleteRequest.newBuilder().setRole(role).build();
-        context.told(flags, AuthGrpc.getRoleDeleteMethod(), request, "Role " + role + " deleted");
+        context.callAndPrintSentence(
+                flags, AuthGrpc.getRoleDeleteMethod(), request, "Role " + role + " deleted");
     }
 
     private void get(ParsedFlags flags) throws ToolFailure {
-        String role = onlyRole(flags);
+        String role = roleArgument(flags);
         AuthRoleGetRequest request = AuthRoleGetRequest.newBuilder().setRole(role).build();
+        // A patient call has no time limit.
         context.patientCall(
                 flags,
                 AuthGrpc.getRoleGetMethod(),
@@ -88,7 +91,10 @@ record RoleCommand(CtlContext context) {
 
     // ---------------------------------------------------------------- permissions
 
-    /** Creates a range from the arguments that follow the permission type. */
+    /**
+     * Creates a range from the flags and from {@code keys}, which has the key and perhaps the end
+     * of the range.
+     */
     private static KeyFlags.Range range(ParsedFlags flags, List<String> keys) throws ToolFailure {
         boolean isPrefix = flags.isOn("prefix");
         boolean isFromKey = flags.isOn("from-key");
@@ -135,7 +141,7 @@ record RoleCommand(CtlContext context) {
                                         .setKey(range.key())
                                         .setRangeEnd(range.end()))
                         .build();
-        context.told(
+        context.callAndPrintSentence(
                 flags,
                 AuthGrpc.getRoleGrantPermissionMethod(),
                 request,
@@ -156,7 +162,7 @@ record RoleCommand(CtlContext context) {
                         .setKey(range.key())
                         .setRangeEnd(range.end())
                         .build();
-        context.told(
+        context.callAndPrintSentence(
                 flags,
                 AuthGrpc.getRoleRevokePermissionMethod(),
                 request,

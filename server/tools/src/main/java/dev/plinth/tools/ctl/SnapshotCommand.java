@@ -58,9 +58,9 @@ record SnapshotCommand(CtlContext context) {
     }
 
     /**
-     * A command that etcdctl had until 3.5. This fails and names the replacement. etcdctl 3.7
-     * prints the help of "snapshot" and succeeds, so that a script believes that it has checked or
-     * restored a backup.
+     * Creates a hidden command that etcdctl had until 3.5. It accepts the old flags, but fails and
+     * names the replacement. In contrast, etcdctl 3.7 prints the help of "snapshot" and succeeds,
+     * so that a script believes that it has checked or restored a backup.
      */
     private static Command moved(String name, Flag... flags) {
         return new Command(name, "")
@@ -83,7 +83,7 @@ record SnapshotCommand(CtlContext context) {
                 session -> {
                     List<String> endpoints = session.client().settings().endpoints();
                     if (endpoints.size() != 1) {
-                        throw interrupted(
+                        throw snapshotFailure(
                                 "snapshot must be requested to one selected node, not multiple ["
                                         + String.join(" ", endpoints)
                                         + "]");
@@ -99,9 +99,9 @@ record SnapshotCommand(CtlContext context) {
                         }
                         version = save(session, name, deadline);
                     } catch (CallFailure e) {
-                        throw interrupted(e.text());
+                        throw snapshotFailure(e.text());
                     } catch (IOException e) {
-                        throw interrupted(String.valueOf(e.getMessage()));
+                        throw snapshotFailure(String.valueOf(e.getMessage()));
                     }
                     session.console().println("Snapshot saved at " + name);
                     if (!version.isEmpty()) {
@@ -118,16 +118,16 @@ record SnapshotCommand(CtlContext context) {
     private void saveAll(
             ParsedFlags flags, CtlSession session, String name, @Nullable Deadline deadline)
             throws CallFailure, IOException, ToolFailure {
-        Invocation run =
+        Invocation invocation =
                 new Invocation(
                         flags,
                         session.console(),
                         session.client().settings(),
                         context.environment(),
                         context.directory(),
-                        "");
+                        /* name= */ "");
         AllStoresSaver.Saved saved =
-                new AllStoresSaver(run).save(name, out -> receive(session, out, deadline));
+                new AllStoresSaver(invocation).save(name, out -> receive(session, out, deadline));
         session.console().println("Snapshot saved at " + saved.file());
         if (!saved.failed().isEmpty()) {
             throw ToolFailure.error(
@@ -135,12 +135,17 @@ record SnapshotCommand(CtlContext context) {
         }
     }
 
-    /** etcdctl ends with this exit code when a snapshot fails. */
-    private static ToolFailure interrupted(String message) {
+    /**
+     * Returns a failure with the exit code "interrupted", which etcdctl uses when a snapshot fails.
+     */
+    private static ToolFailure snapshotFailure(String message) {
         return new ToolFailure(ToolFailure.INTERRUPTED, message);
     }
 
-    /** Returns the version of the server; empty if the server does not send it. */
+    /**
+     * Saves a snapshot in the file {@code name}. Returns the version of the server; empty if the
+     * server does not send it.
+     */
     private String save(CtlSession session, String name, @Nullable Deadline deadline)
             throws CallFailure, IOException {
         try (SnapshotFile file = new SnapshotFile(context.directory(), name)) {
@@ -150,7 +155,10 @@ record SnapshotCommand(CtlContext context) {
         }
     }
 
-    /** Writes the server's response to the file. Returns the version as {@code save} does. */
+    /**
+     * Writes the server's response to the file. Returns the version of the server; empty if the
+     * server does not send it.
+     */
     private static String receive(
             CtlSession session, OutputStream file, @Nullable Deadline deadline)
             throws CallFailure, IOException {

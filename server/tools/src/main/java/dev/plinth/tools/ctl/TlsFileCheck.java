@@ -26,23 +26,23 @@ final class TlsFileCheck {
      * certificate. An empty path means that there is no file.
      */
     static void require(String certificate, String key, String authorities) throws ToolFailure {
-        byte[] shown = read(certificate);
-        byte[] secret = read(key);
-        byte[] trusted = read(authorities);
+        byte[] certificatePem = read(certificate);
+        byte[] keyPem = read(key);
+        byte[] authoritiesPem = read(authorities);
         try {
             if (!certificate.isEmpty()) {
-                requirePem(certificate, shown, "certificate");
-                requirePem(key, secret, "key");
+                requirePem(certificate, certificatePem, "certificate");
+                requirePem(key, keyPem, "key");
                 var _ =
                         Identity.parse(
                                 Path.of(certificate),
-                                shown,
+                                certificatePem,
                                 Path.of(key),
-                                secret,
+                                keyPem,
                                 NativeTls::accepts);
             }
             if (!authorities.isEmpty()) {
-                var _ = Authorities.parse(Path.of(authorities), trusted);
+                var _ = Authorities.parse(Path.of(authorities), authoritiesPem);
             }
         } catch (GeneralSecurityException e) {
             throw ToolFailure.arguments(String.valueOf(e.getMessage()));

@@ -57,7 +57,7 @@ public final class TrainingRun {
      * first RSA, then an elliptic curve.
      */
     public static void main(String[] arguments) throws IOException, GeneralSecurityException {
-        // As in a real run, or the training would load Bouncy Castle.
+        // Apply the same settings as a real run. Otherwise the training would load Bouncy Castle.
         JdkSettings.apply();
         FreePorts ports = FreePorts.reserve(3);
         String endpoint = "127.0.0.1:" + ports.get(0);
@@ -67,7 +67,8 @@ public final class TrainingRun {
                         "--cacert=" + arguments[1],
                         "--cert=" + arguments[1],
                         "--key=" + arguments[2]);
-        Process server = server(arguments, endpoint, secure, "http://127.0.0.1:" + ports.get(1));
+        Process server =
+                startServer(arguments, endpoint, secure, "http://127.0.0.1:" + ports.get(1));
         int code = 0;
         try {
             // This waits for the server to start. The exit codes in the loop do not count, since
@@ -77,11 +78,14 @@ public final class TrainingRun {
                 run(endpoint, List.of(), command);
             }
             code |= run(secure, tls, "get training --command-timeout 60s");
-            // A stream takes the way through gRPC and Netty.
+            // Unlike a unary call, a stream uses gRPC and Netty.
             code |= run(secure, tls, "get training --stream --command-timeout 60s");
+            // These two only load more classes: for a host name, and for an elliptic-curve key.
+            // They may fail.
             run(secure.replace("127.0.0.1", "localhost"), tls, "get training");
-            List<String> other = List.of("--cert=" + arguments[3], "--key=" + arguments[4]);
-            run(endpoint.replace("127.", "http://127."), other, "get training");
+            List<String> ellipticCurveFlags =
+                    List.of("--cert=" + arguments[3], "--key=" + arguments[4]);
+            run(endpoint.replace("127.", "http://127."), ellipticCurveFlags, "get training");
             checkSignature(arguments[1]);
             checkSignature(arguments[3]);
         } finally {
@@ -102,7 +106,7 @@ public final class TrainingRun {
         }
     }
 
-    private static Process server(String[] files, String endpoint, String secure, String peer)
+    private static Process startServer(String[] files, String endpoint, String secure, String peer)
             throws IOException {
         List<String> command =
                 new ArrayList<>(

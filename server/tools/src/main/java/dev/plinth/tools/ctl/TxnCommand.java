@@ -23,7 +23,7 @@ record TxnCommand(CtlContext context) {
                 session -> {
                     TxnScript script = new TxnScript(session.console(), flags.isOn("interactive"));
                     session.printer()
-                            .txn(session.patientCall(KVGrpc.getTxnMethod(), script.read()));
+                            .txn(session.callWithoutDeadline(KVGrpc.getTxnMethod(), script.read()));
                 });
     }
 }

@@ -30,16 +30,22 @@ final class TxnScript {
         void read(String line) throws ToolFailure;
     }
 
-    private static final String COMPARISON =
+    private static final String COMPARISON_HINT =
             "expected a comparison such as mod(\"key\") > \"0\", with straight double quotes and"
                     + " spaces around =, !=, < or >";
+
+    /** How much of the input after the transaction is checked for further text. */
     private static final int REST_BYTES = 4096;
-    private static final String REQUEST = "expected get, put or del with a key";
+
+    private static final String REQUEST_HINT = "expected get, put or del with a key";
 
     private final Console console;
     private final InputLines lines;
     private final boolean isInteractive;
+
+    /** The commands that a request may use, which serve only to parse their flags. */
     private final Command requests;
+
     private boolean hasEnded;
 
     TxnScript(Console console, boolean isInteractive) {
@@ -56,13 +62,13 @@ final class TxnScript {
 
     TxnRequest read() throws ToolFailure {
         TxnRequest.Builder txn = TxnRequest.newBuilder();
-        part("compares:", line -> txn.addCompare(comparison(line)));
-        part("success requests (get, put, del):", line -> txn.addSuccess(request(line)));
-        part("failure requests (get, put, del):", line -> txn.addFailure(request(line)));
+        readPart("compares:", line -> txn.addCompare(comparison(line)));
+        readPart("success requests (get, put, del):", line -> txn.addSuccess(request(line)));
+        readPart("failure requests (get, put, del):", line -> txn.addFailure(request(line)));
         if (!hasEnded) {
-            warnOfRest();
+            warnOfFurtherInput();
         } else if (console.isInputTerminal()) {
-            // Whoever presses Ctrl-D at a prompt wants to get out.
+            // A user who presses Ctrl-D at a prompt wants to cancel.
             throw invalid("the input ended before the third empty line; nothing was sent");
         } else if (txn.getSuccessCount() + txn.getFailureCount() == 0) {
             throw invalid(
@@ -72,7 +78,7 @@ final class TxnScript {
         return txn.build();
     }
 
-    private void part(String prompt, LineReader reader) throws ToolFailure {
+    private void readPart(String prompt, LineReader reader) throws ToolFailure {
         if (isInteractive && !hasEnded) {
             console.println(prompt);
             console.flush();
@@ -82,7 +88,7 @@ final class TxnScript {
         }
     }
 
-    /** Returns an empty line at the end of the input. */
+    /** Reads the next line. Returns an empty line at the end of the input. */
     private String next() throws ToolFailure {
         try {
             String line = hasEnded ? null : lines.next();
@@ -97,7 +103,7 @@ final class TxnScript {
      * Warns if more input follows the third empty line. That happens if the user has typed one
      * empty line too many. This never waits for input.
      */
-    private void warnOfRest() {
+    private void warnOfFurtherInput() {
         try {
             InputStream in = console.in();
             if (!console.isInputTerminal()
@@ -133,14 +139,14 @@ final class TxnScript {
                     "malformed comparison: " + line,
                     isRequest
                             ? "an empty line must come before the requests, also without comparisons"
-                            : COMPARISON);
+                            : COMPARISON_HINT);
         }
         String target = line.substring(0, open);
         Words.Quoted key = Words.quoted(line.substring(open + 1));
         String afterKey = key == null ? "" : key.rest();
-        List<String> rest =
+        List<String> operatorAndValue =
                 afterKey.startsWith(")") ? operator(afterKey.substring(1)) : List.of("", "");
-        Words.Quoted value = Words.quoted(rest.get(1));
+        Words.Quoted value = Words.quoted(operatorAndValue.get(1));
         if (key == null || value == null) {
             throw invalid(
                     "malformed comparison: %s; got %s(%s) %s \"\""
@@ -151,8 +157,8 @@ final class TxnScript {
                                             key == null
                                                     ? new byte[0]
                                                     : RawText.encode(key.value())),
-                                    rest.get(0)),
-                    COMPARISON);
+                                    operatorAndValue.get(0)),
+                    COMPARISON_HINT);
         }
         if (!value.rest().isBlank()) {
             warn("a line has one comparison; ignored: " + value.rest().strip());
@@ -160,7 +166,7 @@ final class TxnScript {
         Compare.Builder compare =
                 Compare.newBuilder()
                         .setKey(KeyFlags.bytes(key.value()))
-                        .setResult(result(rest.get(0), line));
+                        .setResult(result(operatorAndValue.get(0), line));
         return withTarget(compare, target, value.value(), line).build();
     }
 
@@ -223,8 +229,11 @@ final class TxnScript {
     private RequestOp request(String line) throws ToolFailure {
         List<String> words = new ArrayList<>(Words.of(line));
         if (words.size() < 2) {
-            throw invalid("invalid txn compare request: " + line, REQUEST);
+            // etcdctl's text, which says "compare" although this is a request.
+            throw invalid("invalid txn compare request: " + line, REQUEST_HINT);
         }
+        // This removes the command's name from the words. It returns the parent if the name is
+        // unknown.
         Command command = CommandLine.find(requests, words);
         ParsedFlags flags;
         try {
@@ -248,7 +257,7 @@ final class TxnScript {
                             "invalid txn request: " + line,
                             line.matches("\\w+\\(.*")
                                     ? "comparisons must come before the first empty line"
-                                    : REQUEST);
+                                    : REQUEST_HINT);
         };
     }
 }

@@ -30,8 +30,9 @@ import java.util.List;
  */
 record UserCommand(CtlContext context) {
     /**
-     * Asks for the password on the terminal. The description is etcdctl's, but says the opposite:
-     * only {@code --interactive=false} reads from the standard input.
+     * The flag that makes a command ask for the password on the terminal. Its help text is
+     * etcdctl's, and says the opposite: only {@code --interactive=false} reads from the standard
+     * input.
      */
     private static final Flag INTERACTIVE =
             Flag.bool(
@@ -75,7 +76,7 @@ record UserCommand(CtlContext context) {
                                 .does(this::revoke));
     }
 
-    private static String onlyUser(ParsedFlags flags) throws ToolFailure {
+    private static String userArgument(ParsedFlags flags) throws ToolFailure {
         String command = "user " + flags.command().name();
         return flags.onlyArgument(command + " command requires user name as its argument");
     }
@@ -83,13 +84,13 @@ record UserCommand(CtlContext context) {
     // ---------------------------------------------------------------- passwords
 
     private void add(ParsedFlags flags) throws ToolFailure {
-        String word = onlyUser(flags);
+        String word = userArgument(flags);
         context.connected(
                 flags,
                 session -> {
                     AuthUserAddRequest request = newUser(flags, word);
                     AuthUserAddResponse response =
-                            session.patientCall(AuthGrpc.getUserAddMethod(), request);
+                            session.callWithoutDeadline(AuthGrpc.getUserAddMethod(), request);
                     session.printer().sentence(response, "User " + request.getName() + " created");
                 });
     }
@@ -149,7 +150,7 @@ record UserCommand(CtlContext context) {
     }
 
     private void changePassword(ParsedFlags flags) throws ToolFailure {
-        String user = onlyUser(flags);
+        String user = userArgument(flags);
         context.connected(
                 flags,
                 session -> {
@@ -159,7 +160,8 @@ record UserCommand(CtlContext context) {
                                     .setPassword(newPassword(flags, user))
                                     .build();
                     AuthUserChangePasswordResponse response =
-                            session.patientCall(AuthGrpc.getUserChangePasswordMethod(), request);
+                            session.callWithoutDeadline(
+                                    AuthGrpc.getUserChangePasswordMethod(), request);
                     session.printer().sentence(response, "Password updated");
                 });
     }
@@ -167,28 +169,29 @@ record UserCommand(CtlContext context) {
     // ---------------------------------------------------------------- the rest
 
     private void delete(ParsedFlags flags) throws ToolFailure {
-        String user = onlyUser(flags);
+        String user = userArgument(flags);
         AuthUserDeleteRequest request = AuthUserDeleteRequest.newBuilder().setName(user).build();
-        context.told(flags, AuthGrpc.getUserDeleteMethod(), request, "User " + user + " deleted");
+        context.callAndPrintSentence(
+                flags, AuthGrpc.getUserDeleteMethod(), request, "User " + user + " deleted");
     }
 
     private void get(ParsedFlags flags) throws ToolFailure {
-        String user = onlyUser(flags);
+        String user = userArgument(flags);
         AuthUserGetRequest request = AuthUserGetRequest.newBuilder().setName(user).build();
         context.connected(
                 flags,
                 session -> {
                     AuthUserGetResponse response =
-                            session.patientCall(AuthGrpc.getUserGetMethod(), request);
+                            session.callWithoutDeadline(AuthGrpc.getUserGetMethod(), request);
                     if (flags.isOn("detail")) {
-                        detail(session, user, response);
+                        printRoles(session, user, response);
                     } else {
                         session.printer().userGet(user, response);
                     }
                 });
     }
 
-    private static void detail(CtlSession session, String user, AuthUserGetResponse response)
+    private static void printRoles(CtlSession session, String user, AuthUserGetResponse response)
             throws CallFailure, ToolFailure {
         session.console().println("User: " + user);
         for (String role : response.getRolesList()) {
@@ -196,7 +199,7 @@ record UserCommand(CtlContext context) {
             session.printer()
                     .roleGet(
                             role,
-                            session.patientCall(
+                            session.callWithoutDeadline(
                                     AuthGrpc.getRoleGetMethod(),
                                     AuthRoleGetRequest.newBuilder().setRole(role).build()));
         }
@@ -204,6 +207,7 @@ record UserCommand(CtlContext context) {
 
     private void list(ParsedFlags flags) throws ToolFailure {
         flags.requireNoArguments("user list command requires no arguments");
+        // A patient call has no time limit.
         context.patientCall(
                 flags,
                 AuthGrpc.getUserListMethod(),
@@ -222,7 +226,7 @@ record UserCommand(CtlContext context) {
                         .setUser(words.get(0))
                         .setRole(words.get(1))
                         .build();
-        context.told(
+        context.callAndPrintSentence(
                 flags,
                 AuthGrpc.getUserGrantRoleMethod(),
                 request,
@@ -240,7 +244,7 @@ record UserCommand(CtlContext context) {
                         .setName(words.get(0))
                         .setRole(words.get(1))
                         .build();
-        context.told(
+        context.callAndPrintSentence(
                 flags,
                 AuthGrpc.getUserRevokeRoleMethod(),
                 request,

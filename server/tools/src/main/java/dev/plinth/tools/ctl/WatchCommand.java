@@ -63,7 +63,8 @@ record WatchCommand(CtlContext context) {
             ByteString key = KeyFlags.bytes(keys.getFirst());
             return request.setKey(key).setRangeEnd(KeyFlags.bytes(keys.get(1))).build();
         }
-        KeyFlags.Range range = KeyFlags.Range.of(keys.getFirst(), flags.isOn("prefix"), false);
+        KeyFlags.Range range =
+                KeyFlags.Range.of(keys.getFirst(), flags.isOn("prefix"), /* isFromKey= */ false);
         return request.setKey(range.key()).setRangeEnd(range.end()).build();
     }
 
@@ -73,7 +74,8 @@ record WatchCommand(CtlContext context) {
             throws ToolFailure {
         BlockingQueue<WatchUpdate> updates = new LinkedBlockingQueue<>();
         WatchPrinter printer = new WatchPrinter(session, program);
-        try (Watch _ = Watch.start(session.client(), request, true, updates::add)) {
+        try (Watch _ =
+                Watch.start(session.client(), request, /* requiresLeader= */ true, updates::add)) {
             boolean goesOn = true;
             while (goesOn) {
                 goesOn = printer.print(updates.take());
@@ -84,27 +86,31 @@ record WatchCommand(CtlContext context) {
         throw new ToolFailure(ToolFailure.INTERRUPTED, "watch is canceled by the server");
     }
 
-    // ---------------------------------------------------------------- lines of watches
+    // ---------------------------------------------------------------- interactive mode
 
     /**
-     * A line of input. A separate thread reads them, so that events are printed in the meantime.
+     * A line of input. A separate thread reads the lines, so that events are printed in the
+     * meantime.
      *
      * @param line null if there are no more, and {@code error} says why
      */
     private record Input(@Nullable String line, String error) {}
 
-    /** The next thing to do: print an update with its watch's printer, or handle the input. */
-    private record Turn(
+    /**
+     * The next thing to do in interactive mode. Either {@code update} and {@code printer} are set,
+     * to print an update of a watch, or {@code input} is set, to handle a line.
+     */
+    private record Task(
             @Nullable WatchUpdate update, @Nullable WatchPrinter printer, @Nullable Input input) {}
 
     private void interactive(CtlSession session) throws ToolFailure {
-        BlockingQueue<Turn> turns = new LinkedBlockingQueue<>();
+        BlockingQueue<Task> tasks = new LinkedBlockingQueue<>();
         List<Watch> watches = new ArrayList<>();
-        Thread reader = Thread.ofVirtual().start(() -> readLines(turns));
+        Thread reader = Thread.ofVirtual().start(() -> readLines(tasks));
         try {
             while (true) {
-                Turn turn = turns.take();
-                Input input = turn.input();
+                Task task = tasks.take();
+                Input input = task.input();
                 if (input != null) {
                     String line = input.line();
                     if (line == null) {
@@ -112,9 +118,9 @@ record WatchCommand(CtlContext context) {
                                 ToolFailure.INVALID_INPUT,
                                 "error reading watch request line: " + input.error());
                     }
-                    line(session, line.strip(), watches, turns);
-                } else if (turn.update() != null && turn.printer() != null) {
-                    turn.printer().print(turn.update());
+                    handleLine(session, line.strip(), watches, tasks);
+                } else if (task.update() != null && task.printer() != null) {
+                    task.printer().print(task.update());
                 }
             }
         } catch (InterruptedException e) {
@@ -125,24 +131,34 @@ record WatchCommand(CtlContext context) {
         }
     }
 
-    private void readLines(BlockingQueue<Turn> turns) {
+    private void readLines(BlockingQueue<Task> tasks) {
         InputLines lines = new InputLines(context.console().in());
         try {
             for (String line = lines.next(); line != null; line = lines.next()) {
-                turns.add(new Turn(null, null, new Input(line, "")));
+                tasks.add(
+                        new Task(
+                                /* update= */ null,
+                                /* printer= */ null,
+                                new Input(line, /* error= */ "")));
             }
-            turns.add(
-                    new Turn(
-                            null,
-                            null,
-                            new Input(null, "the input has ended, and its watches end with it")));
+            tasks.add(
+                    new Task(
+                            /* update= */ null,
+                            /* printer= */ null,
+                            new Input(
+                                    /* line= */ null,
+                                    "the input has ended, and its watches end with it")));
         } catch (IOException e) {
-            turns.add(new Turn(null, null, new Input(null, String.valueOf(e.getMessage()))));
+            tasks.add(
+                    new Task(
+                            /* update= */ null,
+                            /* printer= */ null,
+                            new Input(/* line= */ null, String.valueOf(e.getMessage()))));
         }
     }
 
-    private void line(
-            CtlSession session, String line, List<Watch> watches, BlockingQueue<Turn> turns)
+    private void handleLine(
+            CtlSession session, String line, List<Watch> watches, BlockingQueue<Task> tasks)
             throws ToolFailure {
         List<String> words = Words.of(line);
         if (words.isEmpty()) {
@@ -160,18 +176,22 @@ record WatchCommand(CtlContext context) {
                                             + " (command type or key is not provided)");
                     return;
                 }
-                open(session, words.subList(1, words.size()), line, watches, turns);
+                startWatch(session, words.subList(1, words.size()), line, watches, tasks);
             }
             default -> context.console().error("Invalid command " + line + " (only support watch)");
         }
     }
 
-    private void open(
+    /**
+     * Starts the watch that a line asks for, and adds it to {@code watches}. Its updates go to
+     * {@code tasks}.
+     */
+    private void startWatch(
             CtlSession session,
             List<String> words,
             String line,
             List<Watch> watches,
-            BlockingQueue<Turn> turns)
+            BlockingQueue<Task> tasks)
             throws ToolFailure {
         ParsedFlags flags;
         try {
@@ -192,7 +212,7 @@ record WatchCommand(CtlContext context) {
                 Watch.start(
                         session.client(),
                         request,
-                        true,
-                        update -> turns.add(new Turn(update, printer, null))));
+                        /* requiresLeader= */ true,
+                        update -> tasks.add(new Task(update, printer, /* input= */ null))));
     }
 }

@@ -11,7 +11,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
 
-/** Prints the updates of a watch, and runs a program for each event. */
+/**
+ * Prints the updates of a watch, and runs a program for each event.
+ *
+ * @param program the program and its arguments; empty to run none
+ */
 record WatchPrinter(CtlSession session, List<String> program) {
     /** Prints an update. Returns false if it was the last one. */
     boolean print(WatchUpdate update) throws ToolFailure {

@@ -29,6 +29,7 @@ record WatchWords(List<String> keys, List<String> program) {
                     KEY + " is empty but got " + RANGE_END + "=" + GoText.quote(envEnd));
         }
         List<String> words = flags.arguments();
+        // The number of arguments before "--"; negative if there is no "--".
         int separator = flags.separator();
         List<String> keys = separator < 0 ? words : words.subList(0, separator);
         List<String> program = separator < 0 ? List.of() : words.subList(separator, words.size());

@@ -67,6 +67,7 @@ final class Cbor {
         int major = first >> 5;
         int minor = first & 31;
         return switch (major) {
+            // The major types 0 and 1 are unsigned and negative integers.
             case 0 -> new JsonPrimitive(unsigned(minor));
             // A negative number n is stored as -1 - n, which is also the bitwise complement.
             case 1 -> new JsonPrimitive(unsigned(minor).not());
@@ -105,7 +106,10 @@ final class Cbor {
         };
     }
 
-    /** Reads a length or a count. Each counted item takes at least a byte. */
+    /**
+     * Reads a length or a count. It cannot exceed the remaining bytes, because each counted item
+     * takes at least one.
+     */
     private int length(int minor) throws UndecodableException {
         long length = argument(minor);
         if (length < 0 || length > in.remaining()) {
@@ -178,6 +182,7 @@ final class Cbor {
         return json;
     }
 
+    /** Reads one key and its value, and adds them to {@code json}. */
     private void entry(JsonObject json, int depth) throws UndecodableException {
         int first = in.get() & 0xFF;
         int major = first >> 5;

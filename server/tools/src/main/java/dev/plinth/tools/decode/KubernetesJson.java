@@ -25,11 +25,13 @@ import java.util.Set;
  * JSON: some types are a single value, and some fields are merged into their parents.
  *
  * <p>Kubernetes stores most fields even if nobody has set them, and the schema does not say which.
- * We omit empty strings and times. A 0 or false may have a meaning, so they stay. Fields that are
- * newer than the schema appear under their numbers.
+ * This class omits empty strings and times, and a generation of 0. Any other 0 or false may have a
+ * meaning, so it stays. Fields that are newer than the schema appear under their numbers.
  */
 final class KubernetesJson {
-    /** Fields whose own fields belong to the parent. */
+    /**
+     * The message fields that JSON does not nest: their own fields appear directly in the parent.
+     */
     private static final Set<String> MERGED =
             Set.of(
                     "deviceConfiguration",
@@ -52,7 +54,10 @@ final class KubernetesJson {
      */
     private static final String KEPT_IF_EMPTY = "storageClassName";
 
-    /** Larger times come from damaged values, and {@link Instant} does not accept all of them. */
+    /**
+     * The limit for times, in seconds from 1970. Larger ones come from damaged values, and {@link
+     * Instant} does not accept all of them.
+     */
     private static final long SECONDS_MAX = 1L << 40;
 
     private static final DateTimeFormatter MICROSECONDS =
@@ -86,6 +91,7 @@ final class KubernetesJson {
                 || (stored.equals(0L) && name.equals("generation"));
     }
 
+    /** Converts a protobuf map. Each entry has its key in field 1, and its value in field 2. */
     private static JsonObject map(List<?> entries) {
         JsonObject json = new JsonObject();
         for (Object each : entries) {
@@ -115,15 +121,16 @@ final class KubernetesJson {
     }
 
     /**
-     * Converts a message. The listed types of Kubernetes are a single value in JSON, and the
-     * numbers are those of their protobuf fields.
+     * Converts a message. The Kubernetes types in the cases below are a single value in JSON. The
+     * numbers in the calls of {@code field} are protobuf field numbers.
      */
     private static JsonElement message(Message message) {
         return switch (message.getDescriptorForType().getName()) {
             case "Quantity", "ExtraValue", "Verbs" -> value(field(message, 1));
+            // Field 1 is the type: 0 for the number in field 2, otherwise the string in field 3.
             case "IntOrString" -> value(field(message, field(message, 1).equals(0L) ? 2 : 3));
             case "Duration" -> new JsonPrimitive(GoDuration.format((Long) field(message, 1)));
-            case "Time" -> time(message, DateTimeFormatter.ISO_INSTANT, 0);
+            case "Time" -> time(message, DateTimeFormatter.ISO_INSTANT, /* nanos= */ 0);
             case "MicroTime" -> time(message, MICROSECONDS, (Integer) field(message, 2));
             case "FieldsV1", "RawExtension", "JSON" -> embedded((ByteString) field(message, 1));
             default -> {

@@ -15,6 +15,10 @@ import org.jspecify.annotations.Nullable;
  * the class path, and the first call loads it.
  */
 final class KubernetesTypes {
+    /**
+     * Matches an API version such as {@code rbac.authorization.k8s.io/v1}. Group 1 is the first
+     * word of the API group, if there is one, and group 2 is the version without its "v".
+     */
     private static final Pattern API_VERSION =
             Pattern.compile("(?:([a-z]+)(?:[a-z.]*\\.k8s\\.io)?/)?v([0-9][a-z0-9]*)");
 
@@ -36,10 +40,13 @@ final class KubernetesTypes {
             return null;
         }
         // Each group and version has a class, such as V1 or V1beta1Apps.
-        String name = "io.kubernetes.client.proto.V" + parts.group(2) + title(parts.group(1));
+        String name =
+                "io.kubernetes.client.proto.V" + parts.group(2) + classNameSuffix(parts.group(1));
         try {
             Object file =
-                    Class.forName(name, true, LIBRARY).getMethod("getDescriptor").invoke(null);
+                    Class.forName(name, /* initialize= */ true, LIBRARY)
+                            .getMethod("getDescriptor")
+                            .invoke(null);
             return file instanceof FileDescriptor known ? known.findMessageTypeByName(kind) : null;
         } catch (ClassNotFoundException _) {
             return null;
@@ -48,7 +55,7 @@ final class KubernetesTypes {
         }
     }
 
-    private static String title(@Nullable String group) {
+    private static String classNameSuffix(@Nullable String group) {
         if (group == null) {
             return "";
         }

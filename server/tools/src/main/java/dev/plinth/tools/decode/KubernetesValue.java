@@ -27,9 +27,9 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>The numbers after the names are protobuf's field numbers; {@code raw} contains the object.
- * Built-in kinds get their field names from {@link KubernetesTypes}. Of other kinds and of damaged
- * objects, we know the type and the metadata, which is field 1, and show the other fields by their
- * numbers.
+ * Built-in kinds get their field names from {@link KubernetesTypes}. For other kinds and for
+ * damaged objects, only the type and the metadata, which is field 1, get names. The fields are also
+ * shown by their numbers.
  */
 public final class KubernetesValue {
     private static final ByteString PROTOBUF = ByteString.copyFrom(new byte[] {'k', '8', 's', 0});
@@ -37,12 +37,13 @@ public final class KubernetesValue {
             ByteString.copyFrom(new byte[] {(byte) 0xD9, (byte) 0xD9, (byte) 0xF7});
     private static final String ENCRYPTED = "k8s:enc:";
 
-    /** Fields of the envelope. */
+    /** The field of the envelope, the message {@code Unknown} above, that has the object's type. */
     private static final int TYPE = 1;
 
+    /** The field of the envelope that has the object. */
     private static final int RAW = 2;
 
-    /** Field of the object. */
+    /** The field of the object that has its metadata. */
     private static final int METADATA = 1;
 
     private static final Gson GSON =
@@ -136,7 +137,7 @@ public final class KubernetesValue {
         }
         ProtoTree object = ProtoTree.require(raw, "object");
         ProtoTree metadata = object.message(METADATA);
-        // Every stored object has a name. Without one, the field is not what we think it is.
+        // Every stored object has a name. Without one, this field is probably not the metadata.
         if (metadata != null && !metadata.text(1).isEmpty()) {
             json.add("metadata", metadata(metadata));
         }
@@ -144,7 +145,10 @@ public final class KubernetesValue {
         return json;
     }
 
-    /** Null if the kind is unknown, or if the object does not fit its schema. */
+    /**
+     * Parses an object with the schema of its kind. Returns null if the kind is unknown, or if the
+     * object does not fit its schema.
+     */
     private static @Nullable Message builtIn(String apiVersion, String kind, ByteString raw) {
         Descriptor schema = KubernetesTypes.find(apiVersion, kind);
         try {
@@ -154,7 +158,10 @@ public final class KubernetesValue {
         }
     }
 
-    /** Uses the field numbers of Kubernetes' {@code ObjectMeta}. */
+    /**
+     * Converts an object's metadata. The numbers are the field numbers of Kubernetes' {@code
+     * ObjectMeta}.
+     */
     private static JsonObject metadata(ProtoTree metadata) {
         JsonObject json = new JsonObject();
         addText(json, "name", metadata.text(1));
@@ -177,7 +184,8 @@ public final class KubernetesValue {
     private static String time(@Nullable ProtoTree time) {
         return time == null
                 ? ""
-                : KubernetesJson.time(time.number(1), 0, DateTimeFormatter.ISO_INSTANT);
+                : KubernetesJson.time(
+                        time.number(1), /* nanos= */ 0, DateTimeFormatter.ISO_INSTANT);
     }
 
     private static void addMap(JsonObject json, String name, List<Object> entries) {

@@ -23,13 +23,16 @@ import org.jspecify.annotations.Nullable;
 final class ProtoTree {
     private static final int DEPTH_MAX = 64;
 
+    /**
+     * The values of each field number. A value is a Long, a String, a ProtoTree or a ByteString.
+     */
     private final NavigableMap<Integer, List<Object>> fields = new TreeMap<>();
 
     private ProtoTree() {}
 
     /** Parses a message; returns null if the bytes are not a message. */
     static @Nullable ProtoTree parse(ByteString bytes) {
-        return parse(bytes, 0);
+        return parse(bytes, /* depth= */ 0);
     }
 
     private static @Nullable ProtoTree parse(ByteString bytes, int depth) {
@@ -144,7 +147,7 @@ final class ProtoTree {
         };
     }
 
-    /** Parses bytes that must be a message. */
+    /** Parses bytes that must be a message. {@code what} names them in the error. */
     static ProtoTree require(ByteString bytes, String what) throws UndecodableException {
         ProtoTree tree = parse(bytes);
         if (tree == null) {

@@ -24,7 +24,9 @@ public final class AutopilotControl {
     private final ParsedFlags flags;
     private final Console console;
     private final Layout layout;
-    private final MainStoreNote note = new MainStoreNote();
+
+    /** Tells the user that the output leaves out the keyspaces, if it has learned of any. */
+    private final MainStoreNote mainStoreNote = new MainStoreNote();
 
     /** Checks the flags. */
     public AutopilotControl(ParsedFlags flags, Console console) throws ToolFailure {
@@ -57,17 +59,17 @@ public final class AutopilotControl {
                             ? "Autopilot is paused. An action that has begun still runs to its end."
                             : "Autopilot is resumed.");
         }
-        note.print(console, MainStoreNote.FLAG);
-        List<String> deaf =
+        mainStoreNote.print(console, MainStoreNote.FLAG);
+        List<String> ignoringPause =
                 status.members().stream()
                         .filter(member -> member.state() == State.ALWAYS_ACTIVE)
                         .map(AutopilotControl::name)
                         .toList();
-        if (command.equals("pause") && !deaf.isEmpty()) {
+        if (command.equals("pause") && !ignoringPause.isEmpty()) {
             throw ToolFailure.error(
                     "these members run an earlier release, and go on acting until you upgrade them"
                             + " or remove --autopilot: "
-                            + String.join(", ", deaf));
+                            + String.join(", ", ignoringPause));
         }
     }
 
@@ -81,16 +83,18 @@ public final class AutopilotControl {
                             flags,
                             method,
                             Map.of(),
-                            MemberRequests.deadline(flags, 0),
+                            MemberRequests.deadline(flags, /* moreMillis= */ 0),
                             AutopilotStatus.class);
             if (status == null) {
                 throw ToolFailure.error(
                         "this endpoint is etcd, a proxy or an older Plinth, which has no autopilot"
                                 + " command; use the endpoint of another member");
             }
-            // A pause holds for all stores.
+            // Find out whether there are keyspaces that this status leaves out. Pause and resume
+            // need
+            // no such note, because they apply to all stores.
             if (flags.command().name().equals("status") && !flags.isGiven("keyspace")) {
-                var _ = note.ask(client);
+                var _ = mainStoreNote.ask(client);
             }
             return status;
         } catch (CallFailure e) {

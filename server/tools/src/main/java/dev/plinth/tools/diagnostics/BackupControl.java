@@ -40,12 +40,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs {@code plinth ctl backup status} and {@code backup now}. Both commands call the leader of
- * each store, because the leader makes that store's continuous backup.
+ * each store, because the leader makes that store's continuous backup. A store is the main store or
+ * a keyspace.
  */
 public final class BackupControl {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-    private static final int PARTS_PER_LINE = 50;
 
+    /**
+     * A full copy of the database is uploaded in parts. Progress is printed in steps of this many.
+     */
+    private static final int PARTS_PER_PROGRESS_LINE = 50;
+
+    /** How many keyspaces with problems are listed by name. */
     private static final int PROBLEMS_MAX = 20;
 
     /**
@@ -61,9 +67,11 @@ public final class BackupControl {
         List<OfKeyspace> status() throws CallFailure;
 
         /**
-         * Returns when all writes so far can be restored, or the time is up.
+         * Backs up all keyspaces, and returns when all writes so far can be restored, or the time
+         * is up.
          *
-         * @param waiting is told why it takes longer
+         * @param isFull whether to make a full copy of each database too
+         * @param waiting receives the reasons why the backups take longer
          */
         List<OfKeyspace> now(boolean isFull, Deadline end, Consumer<String> waiting)
                 throws CallFailure;
@@ -76,14 +84,14 @@ public final class BackupControl {
     private final Layout layout;
 
     /** The reasons for waiting that were printed, so that each is printed only once. */
-    private final Set<String> told = new LinkedHashSet<>();
+    private final Set<String> printedReasons = new LinkedHashSet<>();
 
     /** What kept failing when {@code backup now} last asked the leader. */
     private List<String> lastProblems = List.of();
 
     /**
      * Whether the command includes the keyspaces: the cluster has some, and {@code --keyspace} has
-     * not chosen one store.
+     * not chosen one store. {@link #connectToLeader} sets it.
      */
     private boolean coversKeyspaces;
 
@@ -102,48 +110,51 @@ public final class BackupControl {
     public void run() throws ToolFailure {
         try {
             if (flags.command().name().equals("now")) {
-                now();
+                backUpNow();
             } else {
-                status();
+                printStatus();
             }
         } catch (CallFailure e) {
             throw ToolFailure.error(Layout.safe(e.text()));
         }
     }
 
-    private void status() throws CallFailure, ToolFailure {
+    private void printStatus() throws CallFailure, ToolFailure {
         BackupStatus status;
-        try (EtcdClient leader = leader()) {
+        try (EtcdClient leader = connectToLeader()) {
             status = status(leader);
         }
         if (!status.isInCharge()) {
             throw ToolFailure.error("the leader has just changed; try again");
         }
-        List<OfKeyspace> others = coversKeyspaces ? keyspaces.status() : List.of();
+        List<OfKeyspace> keyspaceBackups = coversKeyspaces ? keyspaces.status() : List.of();
         List<List<String>> facts = facts(status);
-        if (!others.isEmpty()) {
-            facts.add(fact("keyspaces", summary(others)));
-            problems(others).forEach(problem -> facts.add(fact("problem", problem)));
+        if (!keyspaceBackups.isEmpty()) {
+            facts.add(fact("keyspaces", summary(keyspaceBackups)));
+            problems(keyspaceBackups).forEach(problem -> facts.add(fact("problem", problem)));
         }
         if (layout == Layout.JSON) {
-            console.println(json(status, others));
+            console.println(json(status, keyspaceBackups));
         } else if (layout == Layout.TABLE) {
             console.print(Table.draw(List.of("backup", "state"), facts));
         } else {
             facts.forEach(fact ->
                     console.println("%-11s %s".formatted(fact.getFirst() + ":", fact.getLast())));
         }
-        if (status.revision() == 0 || !status.problems().isEmpty() || !problems(others).isEmpty()) {
-            throw ToolFailure.silent(1);
+        // Revision 0 means that nothing can be restored.
+        if (status.revision() == 0
+                || !status.problems().isEmpty()
+                || !problems(keyspaceBackups).isEmpty()) {
+            throw ToolFailure.silent(/* code= */ 1);
         }
     }
 
-    private static String json(BackupStatus main, List<OfKeyspace> others) {
-        if (others.isEmpty()) {
+    private static String json(BackupStatus main, List<OfKeyspace> keyspaceBackups) {
+        if (keyspaceBackups.isEmpty()) {
             return Layout.json(main);
         }
         JsonObject json = JsonParser.parseString(Layout.json(main)).getAsJsonObject();
-        json.add("keyspaces", JsonParser.parseString(Layout.json(others)));
+        json.add("keyspaces", JsonParser.parseString(Layout.json(keyspaceBackups)));
         return Layout.json(json);
     }
 
@@ -167,7 +178,7 @@ public final class BackupControl {
 
     /**
      * Returns a line for each keyspace that has problems, up to a limit. Without the limit, a
-     * target that is down would print a line for every keyspace.
+     * backup target that is down would print a line for every keyspace.
      */
     private static List<String> problems(List<OfKeyspace> all) {
         List<OfKeyspace> failing = all.stream().filter(each -> !each.problems().isEmpty()).toList();
@@ -186,9 +197,10 @@ public final class BackupControl {
         return lines;
     }
 
+    /** Returns the lines of the status, each as a label and a text, in a mutable list. */
     private static List<List<String>> facts(BackupStatus status) {
         List<List<String>> facts = new ArrayList<>();
-        facts.add(fact("restorable", status.revision() == 0 ? "nothing" : state(status)));
+        facts.add(fact("restorable", status.revision() == 0 ? "nothing" : restorableState(status)));
         facts.add(fact("behind", seconds(status.lagSeconds())));
         facts.add(
                 fact(
@@ -196,6 +208,7 @@ public final class BackupControl {
                         status.checkedSeconds() < 0
                                 ? "not yet"
                                 : seconds(status.checkedSeconds()) + " ago"));
+        // copiedParts() is negative unless a full copy is in progress.
         String running =
                 status.copiedParts() < 0
                         ? ""
@@ -211,7 +224,7 @@ public final class BackupControl {
         return List.of(name, Layout.safe(text));
     }
 
-    private static String state(BackupStatus status) {
+    private static String restorableState(BackupStatus status) {
         return "revision " + status.revision() + " at " + status.time();
     }
 
@@ -223,49 +236,58 @@ public final class BackupControl {
         return text.isEmpty() ? "none" : text;
     }
 
-    private void now() throws CallFailure, ToolFailure {
+    private void backUpNow() throws CallFailure, ToolFailure {
         Deadline end = Deadline.after(flags.nanos("timeout"), TimeUnit.NANOSECONDS);
-        BackupStatus done = awaitStore(end);
+        BackupStatus done = awaitBackup(end);
         if (layout != Layout.JSON) {
             console.println(
                     Layout.safe(
-                            "Backed up " + state(done) + " in history " + done.history() + "."));
+                            "Backed up "
+                                    + restorableState(done)
+                                    + " in history "
+                                    + done.history()
+                                    + "."));
             console.flush();
         }
-        List<OfKeyspace> others =
-                coversKeyspaces ? keyspaces.now(flags.isOn("full"), end, this::tell) : List.of();
+        List<OfKeyspace> keyspaceBackups =
+                coversKeyspaces
+                        ? keyspaces.now(flags.isOn("full"), end, this::printWaitReason)
+                        : List.of();
         if (layout == Layout.JSON) {
-            console.println(json(done, others));
-        } else if (!others.isEmpty()) {
-            long complete = others.stream().filter(each -> each.problems().isEmpty()).count();
-            console.println("Backed up " + complete + " of " + others.size() + " keyspaces.");
+            console.println(json(done, keyspaceBackups));
+        } else if (!keyspaceBackups.isEmpty()) {
+            long complete =
+                    keyspaceBackups.stream().filter(each -> each.problems().isEmpty()).count();
+            console.println(
+                    "Backed up " + complete + " of " + keyspaceBackups.size() + " keyspaces.");
         }
-        if (!problems(others).isEmpty()) {
+        if (!problems(keyspaceBackups).isEmpty()) {
             throw ToolFailure.error(
-                    "not all keyspaces are backed up:\n  " + String.join("\n  ", problems(others)));
+                    "not all keyspaces are backed up:\n  "
+                            + String.join("\n  ", problems(keyspaceBackups)));
         }
     }
 
     /**
      * Waits until the chosen store is backed up. Looks for its leader again whenever that changes.
      */
-    private BackupStatus awaitStore(Deadline end) throws CallFailure, ToolFailure {
+    private BackupStatus awaitBackup(Deadline end) throws CallFailure, ToolFailure {
         boolean hasFoundLeader = false;
         do {
-            try (EtcdClient leader = leader()) {
+            try (EtcdClient leader = connectToLeader()) {
                 hasFoundLeader = true;
-                BackupStatus done = hurry(leader, end);
+                BackupStatus done = requestAndAwaitBackup(leader, end);
                 if (done != null) {
                     return done;
                 }
             } catch (CallFailure e) {
                 Status.Code code = e.status().getCode();
-                boolean mayPass =
+                boolean isTransient =
                         code == Status.Code.UNAVAILABLE || code == Status.Code.DEADLINE_EXCEEDED;
-                if (!hasFoundLeader || !mayPass) {
+                if (!hasFoundLeader || !isTransient) {
                     throw e;
                 }
-                tell(e.text());
+                printWaitReason(e.text());
             }
             LockSupport.parkNanos(POLL_NANOS);
         } while (!end.isExpired());
@@ -280,9 +302,10 @@ public final class BackupControl {
      * Asks the leader to back up now, and waits until it has done so. Returns its status then, or
      * null if the time is up or the member no longer leads.
      */
-    private @Nullable BackupStatus hurry(EtcdClient leader, Deadline end)
+    private @Nullable BackupStatus requestAndAwaitBackup(EtcdClient leader, Deadline end)
             throws CallFailure, ToolFailure {
         boolean isFull = flags.isOn("full");
+        // The backup must reach this log index. It is 0 if the member no longer leads.
         long index =
                 ask(leader, InsightCalls.BACKUP_NOW, new BackupReport.Request(isFull))
                         .awaitedIndex();
@@ -292,11 +315,13 @@ public final class BackupControl {
                 return status;
             }
             lastProblems = status.problems();
-            lastProblems.forEach(this::tell);
-            if (status.copiedParts() >= PARTS_PER_LINE) {
-                tell(
+            lastProblems.forEach(this::printWaitReason);
+            if (status.copiedParts() >= PARTS_PER_PROGRESS_LINE) {
+                printWaitReason(
                         "the full copy has "
-                                + status.copiedParts() / PARTS_PER_LINE * PARTS_PER_LINE
+                                + status.copiedParts()
+                                        / PARTS_PER_PROGRESS_LINE
+                                        * PARTS_PER_PROGRESS_LINE
                                 + " parts");
             }
             if (!status.isInCharge() || end.isExpired()) {
@@ -307,8 +332,8 @@ public final class BackupControl {
         return null;
     }
 
-    private void tell(String why) {
-        if (told.add(why)) {
+    private void printWaitReason(String why) {
+        if (printedReasons.add(why)) {
             console.error("waiting: " + Layout.safe(why));
         }
     }
@@ -326,7 +351,7 @@ public final class BackupControl {
                         flags,
                         method,
                         request,
-                        MemberRequests.deadline(flags, 0),
+                        MemberRequests.deadline(flags, /* moreMillis= */ 0),
                         BackupReport.class);
         if (report == null) {
             throw ToolFailure.error(
@@ -341,11 +366,13 @@ public final class BackupControl {
 
     /**
      * Connects to the member that leads the store. This tries the endpoints first, and then the
-     * leader's client URLs, which this machine may not be able to reach.
+     * leader's client URLs, which this machine may not be able to reach. It also sets {@code
+     * coversKeyspaces}.
      */
-    private EtcdClient leader() throws CallFailure {
+    private EtcdClient connectToLeader() throws CallFailure {
         List<String> endpoints = new ArrayList<>(settings.endpoints());
         CallFailure failure = CallFailure.local("the cluster has no leader");
+        // The list grows: each endpoint that does not lead adds the leader's URLs.
         for (int i = 0; i < endpoints.size(); i++) {
             ClientSettings one = settings.withEndpoints(List.of(endpoints.get(i)));
             try (EtcdClient client = EtcdClient.connect(one)) {
@@ -353,9 +380,10 @@ public final class BackupControl {
                 coversKeyspaces = !flags.isGiven("keyspace") && OtherStores.countIn(status) > 0;
                 long leader = leaderId(client, status);
                 if (leader == status.getHeader().getMemberId()) {
+                    // The caller needs a new client, because the try block closes this one.
                     return EtcdClient.connect(one);
                 }
-                urls(client, leader).stream()
+                clientUrls(client, leader).stream()
                         .filter(url -> !endpoints.contains(url))
                         .toList()
                         .forEach(endpoints::add);
@@ -366,7 +394,10 @@ public final class BackupControl {
         throw failure;
     }
 
-    /** The member that leads the store; 0 if none is known. */
+    /**
+     * Returns the ID of the member that leads the store. Without a leader, this returns 0 for the
+     * main store, and throws for a keyspace.
+     */
     private long leaderId(EtcdClient client, StatusResponse status) throws CallFailure {
         String keyspace = MemberRequests.keyspace(flags);
         if (keyspace.isEmpty()) {
@@ -377,10 +408,10 @@ public final class BackupControl {
                         client,
                         KeyspaceCalls.REPORT,
                         new MemberReport.Request(keyspace, MemberReport.Detail.REPLICAS),
-                        MemberRequests.deadline(flags, 0),
+                        MemberRequests.deadline(flags, /* moreMillis= */ 0),
                         MemberReport.class);
         try {
-            String id = Lookup.live(report.keyspaces(), keyspace, "").id();
+            String id = Lookup.live(report.keyspaces(), keyspace, /* id= */ "").id();
             return report.replicas().stream()
                     .filter(replica ->
                             replica.keyspaceId().equals(id) && !replica.leader().isEmpty())
@@ -395,12 +426,12 @@ public final class BackupControl {
         }
     }
 
-    private List<String> urls(EtcdClient client, long memberId) throws CallFailure {
+    private List<String> clientUrls(EtcdClient client, long memberId) throws CallFailure {
         return client
                 .call(
                         ClusterGrpc.getMemberListMethod(),
                         MemberListRequest.getDefaultInstance(),
-                        MemberRequests.deadline(flags, 0))
+                        MemberRequests.deadline(flags, /* moreMillis= */ 0))
                 .getMembersList()
                 .stream()
                 .filter(member -> member.getID() == memberId)

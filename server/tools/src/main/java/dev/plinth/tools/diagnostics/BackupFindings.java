@@ -13,7 +13,7 @@ import java.util.Map;
 /**
  * A check of {@code plinth ctl doctor} that needs the findings of all members: it warns if only
  * some voters have {@code --backup-url}. The leader makes the backup, so the backup stops whenever
- * one of the others leads.
+ * a voter without the flag leads.
  */
 final class BackupFindings {
     private BackupFindings() {}
@@ -24,35 +24,39 @@ final class BackupFindings {
      * @param examined the findings of each examined member, by its ID
      */
     static List<Diagnosis> of(List<Member> members, Map<String, MemberFindings> examined) {
-        List<String> without = new ArrayList<>();
-        List<MemberFindings> with = new ArrayList<>();
+        List<String> votersWithoutBackup = new ArrayList<>();
+        List<MemberFindings> withBackup = new ArrayList<>();
         for (Member member : members) {
             String id = MemberIds.text(member.getID());
-            MemberFindings checkup = examined.get(id);
-            if (checkup != null && !says(checkup, RuleEvaluation.NO_BACKUP)) {
-                with.add(checkup);
-            } else if (checkup != null && !member.getIsLearner()) {
-                without.add(ClusterFindings.name(id, members));
+            MemberFindings memberFindings = examined.get(id);
+            if (memberFindings != null && !hasFinding(memberFindings, RuleEvaluation.NO_BACKUP)) {
+                withBackup.add(memberFindings);
+            } else if (memberFindings != null && !member.getIsLearner()) {
+                votersWithoutBackup.add(ClusterFindings.name(id, members));
             }
         }
-        if (without.isEmpty() || with.isEmpty()) {
+        if (votersWithoutBackup.isEmpty() || withBackup.isEmpty()) {
             return List.of();
         }
-        String names = String.join(", ", without.stream().sorted().toList());
+        // Only followers report BACKUP_BY_LEADER. If all members with the flag do, none of them
+        // leads.
+        String names = String.join(", ", votersWithoutBackup.stream().sorted().toList());
         return List.of(
                 Diagnosis.of(
                         Severity.WARNING,
                         "backup",
-                        with.stream()
-                                        .allMatch(checkup ->
-                                                says(checkup, RuleEvaluation.BACKUP_BY_LEADER))
+                        withBackup.stream()
+                                        .allMatch(memberFindings ->
+                                                hasFinding(
+                                                        memberFindings,
+                                                        RuleEvaluation.BACKUP_BY_LEADER))
                                 ? "no examined member makes the backup; --backup-url is missing on "
                                         + names
                                 : "the backup stops whenever one of these leads: " + names,
                         "Give all voters the same --backup-url and --backup-key-file."));
     }
 
-    private static boolean says(MemberFindings checkup, String text) {
-        return checkup.findings().stream().anyMatch(finding -> finding.text().equals(text));
+    private static boolean hasFinding(MemberFindings memberFindings, String text) {
+        return memberFindings.findings().stream().anyMatch(finding -> finding.text().equals(text));
     }
 }

@@ -21,14 +21,16 @@ import java.util.stream.Collectors;
 /**
  * The result of {@code plinth ctl doctor}: the findings of all members, merged into one list.
  *
- * @param level the severity of the worst finding, apart from those about the way back to etcd
- * @param findings the worst first
+ * @param level the severity of the worst finding, apart from those about whether etcd could replace
+ *     the members
+ * @param findings the findings, with the worst first
  */
 record ClusterFindings(Severity level, List<Shared> findings) {
     /**
      * A finding, with the members that have it.
      *
-     * @param members their names; empty if it is about the cluster
+     * @param members the names of those members; empty if the finding is about the whole cluster,
+     *     or its level is OK
      */
     record Shared(Severity level, String topic, List<String> members, String text, String remedy) {}
 
@@ -40,31 +42,35 @@ record ClusterFindings(Severity level, List<Shared> findings) {
      */
     static ClusterFindings of(
             List<Member> members, Map<String, MemberFindings> examined, List<Diagnosis> missing) {
-        Map<Diagnosis, List<String>> all = new LinkedHashMap<>();
-        for (Diagnosis finding : ofCluster(members, examined, missing)) {
-            all.put(finding, new ArrayList<>());
+        Map<Diagnosis, List<String>> membersByFinding = new LinkedHashMap<>();
+        for (Diagnosis finding : clusterWideFindings(members, examined, missing)) {
+            membersByFinding.put(finding, new ArrayList<>());
         }
-        examined.forEach((id, checkup) -> {
-            for (Diagnosis finding : checkup.findings()) {
-                all.computeIfAbsent(finding, _ -> new ArrayList<>()).add(name(id, members));
+        examined.forEach((id, memberFindings) -> {
+            for (Diagnosis finding : memberFindings.findings()) {
+                membersByFinding
+                        .computeIfAbsent(finding, _ -> new ArrayList<>())
+                        .add(name(id, members));
             }
         });
+        // Among findings of one level and topic, a larger figure() is worse.
         List<Diagnosis> ordered =
-                all.keySet().stream()
+                membersByFinding.keySet().stream()
                         .sorted(
                                 RuleEvaluation.worstFirst()
                                         .thenComparingDouble(finding -> -finding.figure()))
                         .toList();
-        Set<String> mentioned = new HashSet<>();
+        Set<String> mentionedTopics = new HashSet<>();
         List<Shared> shown = new ArrayList<>();
         for (Diagnosis finding : ordered) {
-            boolean isFirst = mentioned.add(finding.topic());
-            // A topic that is in order gets one line, with the worst member's figures.
+            boolean isFirst = mentionedTopics.add(finding.topic());
+            // Show an OK finding only if its topic has no line yet. Because of the order, that line
+            // has the figures of the worst member.
             if (isFirst || finding.level() != Severity.OK) {
                 List<String> names =
                         finding.level() == Severity.OK
                                 ? List.of()
-                                : Objects.requireNonNull(all.get(finding)).stream()
+                                : Objects.requireNonNull(membersByFinding.get(finding)).stream()
                                         .sorted()
                                         .toList();
                 shown.add(
@@ -76,6 +82,7 @@ record ClusterFindings(Severity level, List<Shared> findings) {
                                 finding.remedy()));
             }
         }
+        // The topic "members" always has a finding, so one is left.
         Shared worst =
                 shown.stream()
                         .filter(finding -> !finding.topic().equals(RuleEvaluation.WAY_BACK))
@@ -84,7 +91,7 @@ record ClusterFindings(Severity level, List<Shared> findings) {
         return new ClusterFindings(worst.level(), shown);
     }
 
-    /** A member's name, or its ID if it has none. Safe to print. */
+    /** Returns a member's name, escaped for printing, or its ID if it has no name. */
     static String name(String id, List<Member> members) {
         return members.stream()
                 .filter(member ->
@@ -94,7 +101,7 @@ record ClusterFindings(Severity level, List<Shared> findings) {
                 .orElse(id);
     }
 
-    private static List<Diagnosis> ofCluster(
+    private static List<Diagnosis> clusterWideFindings(
             List<Member> members, Map<String, MemberFindings> examined, List<Diagnosis> missing) {
         List<Diagnosis> findings = new ArrayList<>(missing);
         findings.addAll(BackupFindings.of(members, examined));
@@ -110,8 +117,8 @@ record ClusterFindings(Severity level, List<Shared> findings) {
         for (Member member : members) {
             // Skip a learner that was not examined: another finding says so, and it may be a read
             // replica, which is meant to stay a learner.
-            MemberFindings checkup = examined.get(MemberIds.text(member.getID()));
-            if (member.getIsLearner() && checkup != null && !checkup.isReplica()) {
+            MemberFindings memberFindings = examined.get(MemberIds.text(member.getID()));
+            if (member.getIsLearner() && memberFindings != null && !memberFindings.isReplica()) {
                 findings.add(
                         Diagnosis.of(
                                 Severity.NOTE,
@@ -122,16 +129,18 @@ record ClusterFindings(Severity level, List<Shared> findings) {
             }
         }
         long replicas = examined.values().stream().filter(MemberFindings::isReplica).count();
-        String among =
+        String replicaSuffix =
                 replicas == 0
                         ? ""
                         : replicas == 1
                                 ? ", 1 of them a replica"
                                 : ", " + replicas + " of them replicas";
-        findings.add(Diagnosis.fine("members", examined.size() + " examined" + among, 0));
+        findings.add(
+                Diagnosis.fine(
+                        "members", examined.size() + " examined" + replicaSuffix, /* figure= */ 0));
         Map<String, List<String>> versions = new TreeMap<>();
-        examined.forEach((id, checkup) ->
-                versions.computeIfAbsent(checkup.version(), _ -> new ArrayList<>())
+        examined.forEach((id, memberFindings) ->
+                versions.computeIfAbsent(memberFindings.version(), _ -> new ArrayList<>())
                         .add(name(id, members)));
         if (versions.size() > 1) {
             findings.add(

@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * each. It examines the given endpoints, and then the other members at their client URLs.
  */
 public final class Doctor {
-    // The exit codes of monitoring plugins.
+    // The exit codes follow the convention of monitoring plugins.
     private static final int HAS_WARNINGS = 1;
     private static final int HAS_ERRORS = 2;
     private static final int UNKNOWN = 3;
@@ -40,7 +40,11 @@ public final class Doctor {
     private final ClientSettings settings;
     private final Layout layout;
     private final InsightRequest request;
+
+    /** The result of each endpoint that was tried, by its address. */
     private final Map<String, EndpointFindings> results = new LinkedHashMap<>();
+
+    /** The findings of each member that could be examined, by its ID. */
     private final Map<String, MemberFindings> examined = new LinkedHashMap<>();
 
     /** Checks the flags. */
@@ -54,19 +58,32 @@ public final class Doctor {
         if (seconds < SlowCallReport.SECONDS_MIN || seconds > SlowCallReport.SECONDS_MAX) {
             throw new CommandFailure("--since must be between 10s and 10m");
         }
-        this.request = new InsightRequest(null, 0, 0, 0, (int) seconds);
+        // The doctor uses only the last field: how far to look back for slow calls.
+        this.request =
+                new InsightRequest(
+                        /* prefix= */ null,
+                        /* depth= */ 0,
+                        /* limit= */ 0,
+                        /* millis= */ 0,
+                        (int) seconds);
     }
 
-    /** Prints the findings, and fails if there is a warning or an error. */
+    /**
+     * Prints the findings, and fails if there is a warning or an error. With {@code --slow-calls},
+     * this prints the tables of slow calls instead.
+     */
     public void run() throws ToolFailure {
-        result(settings.endpoints());
+        examine(settings.endpoints());
         List<Member> members =
                 results.values().stream()
                         .map(EndpointFindings::members)
                         .filter(list -> !list.isEmpty())
                         .findFirst()
                         .orElse(List.of());
-        result(unexamined(members).flatMap(member -> member.getClientURLsList().stream()).toList());
+        examine(
+                unexamined(members)
+                        .flatMap(member -> member.getClientURLsList().stream())
+                        .toList());
         if (examined.isEmpty()) {
             throw new ToolFailure(
                     UNKNOWN,
@@ -80,17 +97,20 @@ public final class Doctor {
                             .collect(Collectors.joining("\n")));
         }
         if (flags.isOn("slow-calls")) {
-            SlowCallTables tables = SlowCallTables.of(members, examined.values(), missing(members));
+            SlowCallTables tables =
+                    SlowCallTables.of(members, examined.values(), unexaminedWarnings(members));
             console.print(layout == Layout.JSON ? Layout.json(tables) + "\n" : tables.text(layout));
+            // A finding on this topic shows that the cluster has keyspaces.
             if (examined.values().stream()
-                    .flatMap(checkup -> checkup.findings().stream())
+                    .flatMap(memberFindings -> memberFindings.findings().stream())
                     .anyMatch(finding -> finding.topic().equals(RuleEvaluation.KEYSPACES))) {
                 console.error(
                         "Note: this covers only the main store. Keyspaces keep no record of their slow calls.");
             }
             return;
         }
-        ClusterFindings findings = ClusterFindings.of(members, examined, missing(members));
+        ClusterFindings findings =
+                ClusterFindings.of(members, examined, unexaminedWarnings(members));
         console.print(layout == Layout.JSON ? Layout.json(findings) + "\n" : findings.text());
         if (findings.level().compareTo(Severity.WARNING) >= 0) {
             throw ToolFailure.silent(
@@ -103,7 +123,7 @@ public final class Doctor {
     }
 
     /** Examines the endpoints that have no result yet, in parallel, and records their results. */
-    private void result(List<String> endpoints) {
+    private void examine(List<String> endpoints) {
         List<String> fresh =
                 endpoints.stream()
                         .filter(endpoint -> !results.containsKey(address(endpoint)))
@@ -111,7 +131,7 @@ public final class Doctor {
         for (EndpointFindings result :
                 MemberRequests.inParallel(
                         fresh,
-                        endpoint -> EndpointFindings.to(endpoint, settings, flags, request))) {
+                        endpoint -> EndpointFindings.examine(endpoint, settings, flags, request))) {
             results.put(address(result.endpoint()), result);
             if (result.checkup() != null) {
                 examined.putIfAbsent(result.checkup().member(), result.checkup());
@@ -125,7 +145,7 @@ public final class Doctor {
     }
 
     /** Returns a warning for each member and each endpoint that could not be examined. */
-    private List<Diagnosis> missing(List<Member> members) {
+    private List<Diagnosis> unexaminedWarnings(List<Member> members) {
         List<Diagnosis> findings = new ArrayList<>();
         for (Member member : unexamined(members).toList()) {
             String name = ClusterFindings.name(MemberIds.text(member.getID()), members);
@@ -138,7 +158,7 @@ public final class Doctor {
                                 "Start it, or remove it with plinth ctl member remove."));
             } else {
                 findings.add(
-                        failed(
+                        cannotExamineWarning(
                                 name + " at ",
                                 Objects.requireNonNull(
                                         results.get(address(member.getClientURLs(0))))));
@@ -151,19 +171,19 @@ public final class Doctor {
                         .collect(Collectors.toSet());
         results.forEach((address, result) -> {
             if (result.checkup() == null && !advertised.contains(address)) {
-                findings.add(failed("", result));
+                findings.add(cannotExamineWarning(/* memberPrefix= */ "", result));
             }
         });
         return findings;
     }
 
-    private Diagnosis failed(String member, EndpointFindings result) {
+    private Diagnosis cannotExamineWarning(String memberPrefix, EndpointFindings result) {
         String keyspace = MemberRequests.keyspace(flags);
         return Diagnosis.of(
                 Severity.WARNING,
                 "members",
                 "cannot examine "
-                        + member
+                        + memberPrefix
                         + SafeText.of(result.endpoint() + ": " + result.failure()),
                 result.isRefused()
                         ? "Log in as root, and name a URL of the member itself in --endpoints."

@@ -40,45 +40,50 @@ public final class Du {
     private final Console console;
     private final Layout layout;
     private final InsightRequest request;
-    private final MainStoreNote note = new MainStoreNote();
+
+    /** Tells the user that the output leaves out the keyspaces, if it has learned of any. */
+    private final MainStoreNote mainStoreNote = new MainStoreNote();
 
     /** Checks the flags. */
     public Du(ParsedFlags flags, Console console) throws ToolFailure, CommandFailure {
         this.flags = flags;
         this.console = console;
         this.layout = Layout.of(flags);
-        this.request = MemberRequests.request(flags, 0);
+        this.request = MemberRequests.request(flags, /* millis= */ 0);
         if (flags.isGiven("file") && flags.isGiven("keyspace")) {
             throw new CommandFailure("give either --file or --keyspace");
         }
     }
 
     /**
-     * Measures and prints.
+     * Measures the cluster or the file, and prints the report.
      *
-     * @param directory base of a relative {@code --file}
+     * @param directory the directory against which a relative {@code --file} is resolved
      */
     public void run(ClientSettings settings, Path directory) throws ToolFailure {
         SpaceReport report =
                 flags.isGiven("file")
-                        ? ofFile(directory.resolve(flags.text("file")))
-                        : ofCluster(settings);
+                        ? measureFile(directory.resolve(flags.text("file")))
+                        : measureCluster(settings);
         if (layout == Layout.JSON) {
             console.println(Layout.json(report));
         } else {
             print(report);
         }
         if (flags.isGiven("file")) {
+            // If --file is a data directory with keyspaces, print that they were left out.
             MainStoreNote.ofDirectory(directory.resolve(flags.text("file")), console, "--file");
         } else if (!flags.isGiven("keyspace")) {
-            note.print(console, MainStoreNote.FLAG);
+            mainStoreNote.print(console, MainStoreNote.FLAG);
         }
     }
 
-    private SpaceReport ofCluster(ClientSettings settings) throws ToolFailure {
+    private SpaceReport measureCluster(ClientSettings settings) throws ToolFailure {
         try (EtcdClient client = EtcdClient.connect(settings)) {
-            // The scan has no time limit, so this finds out first whether anybody is there.
-            var _ = note.read(MemberRequests.status(client, flags));
+            // By default, the measurement has no time limit, so check first that the server
+            // responds.
+            // Its status also tells whether there are keyspaces.
+            var _ = mainStoreNote.read(MemberRequests.status(client, flags));
             SpaceReport report =
                     MemberRequests.askStore(
                             client,
@@ -86,7 +91,7 @@ public final class Du {
                             InsightCalls.DU,
                             request,
                             flags.isSet("command-timeout")
-                                    ? MemberRequests.deadline(flags, 0)
+                                    ? MemberRequests.deadline(flags, /* moreMillis= */ 0)
                                     : null,
                             SpaceReport.class);
             if (report != null) {
@@ -96,14 +101,15 @@ public final class Du {
                     "This server does not measure itself, so du reads all values. For the history, save a snapshot and use --file.");
             try (WorkProgress progress = WorkProgress.counting(console, "keys")) {
                 return SpaceReport.of(
-                        new RangeScan(client, flags, progress).measure(request), false);
+                        new RangeScan(client, flags, progress).measure(request),
+                        /* hasHistory= */ false);
             }
         } catch (CallFailure e) {
             throw ToolFailure.error(e.text());
         }
     }
 
-    private SpaceReport ofFile(Path given) throws ToolFailure {
+    private SpaceReport measureFile(Path given) throws ToolFailure {
         Path file =
                 Files.isDirectory(given)
                         ? given.resolve("member").resolve("snap").resolve("db")
@@ -125,7 +131,7 @@ public final class Du {
                             request.levels(),
                             request.limit(),
                             done -> progress.update(done, size));
-            return SpaceReport.of(usage, true);
+            return SpaceReport.of(usage, /* hasHistory= */ true);
         } catch (DatabaseException | StoreCorruptedException e) {
             String reason = String.valueOf(e.getMessage());
             throw ToolFailure.error(

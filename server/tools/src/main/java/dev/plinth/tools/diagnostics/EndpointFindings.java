@@ -37,8 +37,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param checkup the findings about the member; null if the endpoint could not be examined
  * @param failure why the endpoint could not be examined; otherwise empty
- * @param isRefused whether it has responded, but refuses this user
- * @param members the cluster as the endpoint knows it; empty for a learner that is no replica
+ * @param isRefused whether the endpoint has responded, but refuses this user or does not serve its
+ *     metrics
+ * @param members the cluster's members as the endpoint knows them; empty for a learner, unless it
+ *     is a read replica, which serves all calls
  */
 record EndpointFindings(
         String endpoint,
@@ -54,12 +56,13 @@ record EndpointFindings(
 
     private static final Pattern ALARM = Pattern.compile("alarm:(\\w+)");
 
-    /** Examines the member at an endpoint. Any thread. */
-    static EndpointFindings to(
+    /** Examines the member at an endpoint. Any thread may call this. */
+    static EndpointFindings examine(
             String endpoint, ClientSettings settings, ParsedFlags flags, InsightRequest request) {
         List<Member> members = List.of();
         try (EtcdClient client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)))) {
             StatusResponse status = MemberRequests.status(client, flags);
+            // An ordinary learner does not serve the member list.
             if (!status.getIsLearner()) {
                 members = members(client, flags);
             }
@@ -69,9 +72,10 @@ record EndpointFindings(
                             flags,
                             InsightCalls.DOCTOR,
                             request,
-                            MemberRequests.deadline(flags, 0),
+                            MemberRequests.deadline(flags, /* moreMillis= */ 0),
                             MemberFindings.class);
             if (checkup == null) {
+                // The server does not have Plinth's doctor call.
                 byte[] page =
                         PageConnection.read(
                                 endpoint,
@@ -80,27 +84,38 @@ record EndpointFindings(
                                 MemberRequests.timeoutMillis(flags));
                 checkup = fromOutside(status, members, new String(page, UTF_8));
             } else {
+                // A read replica is a learner that does serve the member list.
                 if (checkup.isReplica()) {
                     members = members(client, flags);
                 }
-                checkup = withMore(checkup, status, members, client, flags);
+                checkup = withExtraFindings(checkup, status, members, client, flags);
             }
-            return new EndpointFindings(endpoint, checkup, "", false, members);
+            return new EndpointFindings(
+                    endpoint, checkup, /* failure= */ "", /* isRefused= */ false, members);
         } catch (CallFailure e) {
             Status.Code code = e.status().getCode();
             boolean isRefused =
                     code == Status.Code.PERMISSION_DENIED
                             || code == Status.Code.INVALID_ARGUMENT
                             || code == Status.Code.UNAUTHENTICATED;
-            return new EndpointFindings(endpoint, null, e.text(), isRefused, members);
-        } catch (IOException e) {
             return new EndpointFindings(
-                    endpoint, null, String.valueOf(e.getMessage()), true, members);
+                    endpoint, /* checkup= */ null, e.text(), isRefused, members);
+        } catch (IOException e) {
+            // The calls have worked, and only the metrics could not be read.
+            return new EndpointFindings(
+                    endpoint,
+                    /* checkup= */ null,
+                    String.valueOf(e.getMessage()),
+                    /* isRefused= */ true,
+                    members);
         }
     }
 
-    /** Adds the findings about the steward, the keyspaces and the way back to etcd. */
-    private static MemberFindings withMore(
+    /**
+     * Adds the findings about the steward (the member's controller for automatic actions), about
+     * the keyspaces, and about whether etcd could replace the member.
+     */
+    private static MemberFindings withExtraFindings(
             MemberFindings checkup,
             StatusResponse status,
             List<Member> members,
@@ -119,16 +134,19 @@ record EndpointFindings(
                     MemberRequests.ask(
                             client,
                             KeyspaceCalls.REPORT,
-                            new MemberReport.Request("", MemberReport.Detail.FINDINGS),
-                            MemberRequests.deadline(flags, 0),
+                            new MemberReport.Request(
+                                    /* keyspace= */ "", MemberReport.Detail.FINDINGS),
+                            MemberRequests.deadline(flags, /* moreMillis= */ 0),
                             MemberReport.class);
             if (report != null) {
+                // Replace the summary about the keyspaces by the detailed findings.
                 findings.removeIf(summary -> summary.topic().equals(RuleEvaluation.KEYSPACES));
                 findings.addAll(report.findings());
             }
             findings.addAll(WayBack.ask(client, flags, status, members, checkup.isReplica()));
         }
-        // A keyspace's replica may have another ID than its member.
+        // Take the ID from the status. With --keyspace, the checkup has the ID of the keyspace's
+        // replica on this member, which may differ.
         return new MemberFindings(
                 MemberIds.text(status.getHeader().getMemberId()),
                 checkup.version(),
@@ -149,7 +167,7 @@ record EndpointFindings(
                     flags,
                     InsightCalls.AUTOPILOT_STATUS,
                     Map.of(),
-                    MemberRequests.deadline(flags, 0),
+                    MemberRequests.deadline(flags, /* moreMillis= */ 0),
                     AutopilotStatus.class);
         } catch (CallFailure _) {
             return null;
@@ -160,7 +178,7 @@ record EndpointFindings(
         return client.call(
                         ClusterGrpc.getMemberListMethod(),
                         MemberListRequest.getDefaultInstance(),
-                        MemberRequests.deadline(flags, 0))
+                        MemberRequests.deadline(flags, /* moreMillis= */ 0))
                 .getMembersList();
     }
 

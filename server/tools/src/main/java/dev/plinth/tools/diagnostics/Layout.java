@@ -36,14 +36,17 @@ public enum Layout {
         return InsightCalls.encode(document).getValue();
     }
 
-    /** Escapes what is not printable. A text that a member has escaped already stays as it is. */
+    /**
+     * Escapes unprintable characters. It first undoes any escapes, so that a text that a member has
+     * already escaped stays as it is.
+     */
     public static String safe(String text) {
         return SafeText.of(SafeText.bytes(text));
     }
 
     /**
-     * Draws a table of numbers. The last column has a name, whose length therefore cannot shift the
-     * other columns.
+     * Draws a table of numbers, with borders for {@link #TABLE} and otherwise as right-aligned
+     * columns. The last column holds names, so that a long name cannot shift the numbers.
      */
     String draw(List<String> headers, List<List<String>> rows) {
         if (this == TABLE) {

@@ -28,9 +28,10 @@ import java.util.concurrent.CountDownLatch;
  * command's certificate or login.
  */
 public final class LocalConsole {
+    /** The length of the random key in the URL, which the browser must present to the relay. */
     private static final int KEY_BYTES = 16;
 
-    /** Measuring a large database takes longer than other calls. */
+    /** Extra time for the {@link InsightCalls}, one of which measures the whole database. */
     private static final long SLOW_CALL_MILLIS = 300_000;
 
     private final ParsedFlags flags;
@@ -41,7 +42,7 @@ public final class LocalConsole {
     public LocalConsole(ParsedFlags flags, Console console) throws CommandFailure {
         this.flags = flags;
         this.console = console;
-        this.port = flags.count("port", 0, 65_535);
+        this.port = flags.count("port", /* min= */ 0, /* max= */ 65_535);
     }
 
     /** Serves the console of the first endpoint, until the thread is interrupted. */
@@ -49,7 +50,8 @@ public final class LocalConsole {
         ClientSettings first =
                 settings.withEndpoints(settings.endpoints().stream().limit(1).toList());
         try (EtcdClient client = EtcdClient.connect(first)) {
-            // A wrong certificate or a missing login is easier to understand here than in the page.
+            // Make one call now, because a wrong certificate or a missing login is easier to
+            // understand in the terminal than in the browser.
             var _ = MemberRequests.status(client, flags);
             serve(new Connected(client, flags));
         } catch (CallFailure e) {
@@ -61,12 +63,12 @@ public final class LocalConsole {
         byte[] secret = new byte[KEY_BYTES];
         new SecureRandom().nextBytes(secret);
         String key = HexFormat.of().formatHex(secret);
-        try (SocketLoops loops = SocketLoops.open(1);
+        try (SocketLoops loops = SocketLoops.open(/* loops= */ 1);
                 HttpListener listener =
                         HttpListener.start(
                                 new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), port),
                                 loops,
-                                null,
+                                /* tls= */ null,
                                 new ConsoleRelay(member, key, Thread::startVirtualThread))) {
             // A browser does not send the part after the hash sign, so it is in no log or referrer.
             console.println(
@@ -77,6 +79,7 @@ public final class LocalConsole {
             console.flush();
             console.error(
                     "Open this address in a browser. Whoever has it can read what you can read, until you press Ctrl-C.");
+            // Nothing counts this latch down, so only an interrupt ends the wait.
             new CountDownLatch(1).await();
         } catch (IOException e) {
             throw ToolFailure.error("cannot listen on 127.0.0.1:" + port + ": " + e.getMessage());
@@ -85,6 +88,7 @@ public final class LocalConsole {
         }
     }
 
+    /** Passes the relay's calls and requests for pages on to the member. */
     private record Connected(EtcdClient client, ParsedFlags flags)
             implements ConsoleRelay.Upstream {
         @Override

@@ -15,8 +15,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /**
- * Tells the user that a command has left the keyspaces out. The note goes to the error stream, and
- * only if there are keyspaces. Thread-safe.
+ * Tells the user that a command has covered only the main store, and has left out the keyspaces,
+ * which are the cluster's other stores. The note goes to the error stream, and only if there are
+ * keyspaces. Thread-safe.
  */
 public final class MainStoreNote {
     /** The advice for commands that report health, sizes and alarms. */
@@ -32,13 +33,13 @@ public final class MainStoreNote {
      * The time limit for asking a member. It is short, because the command has done its work by
      * then, and should not wait for a member that has gone.
      */
-    private static final long ASK_SECONDS = 2;
+    private static final long ASK_TIMEOUT_SECONDS = 2;
 
-    private final AtomicLong keyspaces = new AtomicLong();
+    private final AtomicLong keyspaceCount = new AtomicLong();
 
     /** Learns the number of keyspaces from a member's status, and returns that status. */
     public StatusResponse read(StatusResponse status) {
-        keyspaces.accumulateAndGet(OtherStores.countIn(status), Math::max);
+        keyspaceCount.accumulateAndGet(OtherStores.countIn(status), Math::max);
         return status;
     }
 
@@ -47,12 +48,12 @@ public final class MainStoreNote {
      * empty if the call fails.
      */
     public StatusResponse ask(EtcdClient client) {
-        return ask(client, Deadline.after(ASK_SECONDS, TimeUnit.SECONDS));
+        return ask(client, Deadline.after(ASK_TIMEOUT_SECONDS, TimeUnit.SECONDS));
     }
 
     /**
-     * Like {@link #ask(EtcdClient)} with the command's own deadline, for a command whose result
-     * depends on the status.
+     * Asks like {@link #ask(EtcdClient)}, but with the command's own deadline. This is for a
+     * command whose result depends on the status.
      */
     public StatusResponse ask(EtcdClient client, Deadline deadline) {
         try {
@@ -73,13 +74,19 @@ public final class MainStoreNote {
         note.print(console, advice);
     }
 
-    /** Prints the note if a stopped member's data directory has replicas of keyspaces. */
+    /**
+     * Prints the note if a stopped member's data directory has replicas of keyspaces.
+     *
+     * @param flag the command's flag that takes a data directory, for the advice
+     */
     public static void ofDirectory(Path data, Console console, String flag) {
         Path folder = data.resolve("keyspaces");
         File[] replicas = folder.toFile().listFiles(each -> new File(each, "member").isDirectory());
         if (replicas != null) {
             MainStoreNote note = new MainStoreNote();
-            note.keyspaces.set(
+            // A replica's folder is named after its keyspace, followed by a dot and a hexadecimal
+            // ID.
+            note.keyspaceCount.set(
                     Stream.of(replicas)
                             .filter(each -> each.getName().matches("[^.]+\\.[0-9a-f]+"))
                             .count());
@@ -89,12 +96,12 @@ public final class MainStoreNote {
     }
 
     /**
-     * Prints the note, if a member has told of keyspaces.
+     * Prints the note, if any keyspaces have been counted.
      *
      * @param advice a sentence that says how to do the same for the keyspaces
      */
     public void print(Console console, String advice) {
-        long count = keyspaces.get();
+        long count = keyspaceCount.get();
         if (count > 0) {
             console.flush();
             console.error(

@@ -38,6 +38,8 @@ public final class MemberRequests {
     /**
      * Builds the request of {@code du} or {@code top} from the command's prefix, {@code --depth}
      * and {@code --limit}.
+     *
+     * @param millis the interval of {@code top}; 0 for {@code du}
      */
     static InsightRequest request(ParsedFlags flags, int millis) throws CommandFailure {
         InsightRequest request =
@@ -45,10 +47,11 @@ public final class MemberRequests {
                         flags.arguments().isEmpty()
                                 ? ""
                                 : SafeText.of(RawText.encode(flags.arguments().getFirst())),
-                        flags.count("depth", 1, PrefixLevels.DEPTH_MAX),
-                        flags.count("limit", 1, InsightRequest.LIMIT_MAX),
+                        flags.count("depth", /* min= */ 1, PrefixLevels.DEPTH_MAX),
+                        flags.count("limit", /* min= */ 1, InsightRequest.LIMIT_MAX),
                         millis);
         try {
+            // This call checks that all fields are in range.
             var _ = request.levels();
         } catch (IllegalArgumentException e) {
             throw new CommandFailure(String.valueOf(e.getMessage()));
@@ -73,7 +76,7 @@ public final class MemberRequests {
         return client.call(
                 MaintenanceGrpc.getStatusMethod(),
                 StatusRequest.getDefaultInstance(),
-                deadline(flags, 0));
+                deadline(flags, /* moreMillis= */ 0));
     }
 
     /** The value of {@code --keyspace}; empty for the main store. */
@@ -90,8 +93,8 @@ public final class MemberRequests {
     /**
      * Calls one of the {@link InsightCalls} of the store that {@code --keyspace} names.
      *
-     * @return null if the server does not have the method. For a keyspace, that is a failure
-     *     instead
+     * @return null if the main store was called, and the server does not have the method. A call of
+     *     a keyspace throws instead
      */
     static <T> @Nullable T askStore(
             EtcdClient client,
@@ -111,7 +114,10 @@ public final class MemberRequests {
         return askKeyspaces(client, KeyspaceCalls.FORWARD, forwarded, deadline, type);
     }
 
-    /** Calls one of the {@link KeyspaceCalls}. A refusal has the status {@code UNKNOWN}. */
+    /**
+     * Calls one of the {@link KeyspaceCalls}. A member refuses a request with the status {@code
+     * UNKNOWN}, and the failure's message is then only the member's reason.
+     */
     public static <T> T askKeyspaces(
             EtcdClient client,
             MethodDescriptor<StringValue, StringValue> method,

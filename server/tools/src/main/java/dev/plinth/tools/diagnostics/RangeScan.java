@@ -22,6 +22,8 @@ import dev.plinth.tools.text.WorkProgress;
 record RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
     private static final int PAGE_KEYS_MIN = 8;
     private static final int PAGE_KEYS_MAX = 2048;
+
+    /** The size of a response that the scan aims not to exceed. */
     private static final long PAGE_BYTES = 4 << 20;
 
     Usage measure(InsightRequest request) throws CallFailure {
@@ -34,38 +36,42 @@ record RangeScan(EtcdClient client, ParsedFlags flags, WorkProgress progress) {
                         .build();
         RangeResponse counted = read(all.toBuilder().setCountOnly(true).build());
         long revision = counted.getHeader().getRevision();
-        RangeRequest fixed = all.toBuilder().setRevision(revision).build();
+        RangeRequest atRevision = all.toBuilder().setRevision(revision).build();
         return UsageTally.of(
                 request.levels(),
                 request.limit(),
                 revision,
-                tally -> scan(fixed, counted.getCount(), tally));
+                tally -> scan(atRevision, counted.getCount(), tally));
     }
 
-    private void scan(RangeRequest all, long keys, UsageTally tally) throws CallFailure {
+    private void scan(RangeRequest all, long totalKeys, UsageTally tally) throws CallFailure {
         RangeRequest.Builder next = all.toBuilder().setLimit(PAGE_KEYS_MIN);
         long done = 0;
         while (true) {
             RangeResponse page = read(next.build());
             for (KeyValue pair : page.getKvsList()) {
-                tally.add(pair.getKey().toByteArray(), pair.getValue().size(), true);
+                tally.add(pair.getKey().toByteArray(), pair.getValue().size(), /* isLive= */ true);
             }
             done += page.getKvsCount();
-            progress.update(done, keys);
+            progress.update(done, totalKeys);
             if (!page.getMore() || page.getKvsCount() == 0) {
                 return;
             }
-            long fitting = PAGE_BYTES * page.getKvsCount() / page.getSerializedSize();
+            long keysThatFit = PAGE_BYTES * page.getKvsCount() / page.getSerializedSize();
+            // The next page begins just after the last key, and has at most twice as many keys.
             next.setKey(page.getKvsList().getLast().getKey().concat(KeyBytes.ZERO))
                     .setLimit(
                             Math.clamp(
-                                    Math.min(fitting, 2 * next.getLimit()),
+                                    Math.min(keysThatFit, 2 * next.getLimit()),
                                     PAGE_KEYS_MIN,
                                     PAGE_KEYS_MAX));
         }
     }
 
     private RangeResponse read(RangeRequest request) throws CallFailure {
-        return client.call(KVGrpc.getRangeMethod(), request, MemberRequests.deadline(flags, 0));
+        return client.call(
+                KVGrpc.getRangeMethod(),
+                request,
+                MemberRequests.deadline(flags, /* moreMillis= */ 0));
     }
 }

@@ -14,14 +14,15 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code doctor --slow-calls} prints.
+ * The output of {@code plinth ctl doctor --slow-calls}. For each member, one table shows the causes
+ * of its slowest calls, and another the background activities that overlapped those calls.
  *
  * @param members the examined members
  * @param missing for each member or endpoint that could not be examined, the reason
  */
 record SlowCallTables(List<OfMember> members, List<String> missing) {
     /**
-     * One member's part.
+     * The report of one member.
      *
      * @param slowCalls null if the member keeps no record of slow calls
      */
@@ -37,11 +38,11 @@ record SlowCallTables(List<OfMember> members, List<String> missing) {
             List<Member> members, Collection<MemberFindings> examined, List<Diagnosis> missing) {
         return new SlowCallTables(
                 examined.stream()
-                        .map(checkup ->
+                        .map(memberFindings ->
                                 new OfMember(
-                                        ClusterFindings.name(checkup.member(), members),
-                                        checkup.member(),
-                                        checkup.slowCalls()))
+                                        ClusterFindings.name(memberFindings.member(), members),
+                                        memberFindings.member(),
+                                        memberFindings.slowCalls()))
                         .sorted(Comparator.comparing(OfMember::name))
                         .toList(),
                 missing.stream().map(Diagnosis::text).toList());

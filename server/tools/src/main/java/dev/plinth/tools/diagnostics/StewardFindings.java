@@ -9,19 +9,21 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The findings of {@code plinth ctl doctor} about a member's steward: which automatic actions it
- * waits with or holds back, and why.
+ * The findings of {@code plinth ctl doctor} about a member's steward, the controller that repairs
+ * members and runs the autopilot. They say which of its actions are waiting, and why.
  */
 final class StewardFindings {
     private static final String TOPIC = "automation";
 
-    private static final String STUCK = AutopilotStatus.WAITS + AutopilotStatus.NEEDS_OPERATOR;
+    private static final String NEEDS_OPERATOR_PREFIX =
+            AutopilotStatus.WAITS + AutopilotStatus.NEEDS_OPERATOR;
 
     private StewardFindings() {}
 
     /**
-     * The findings about one member. Only a wait that needs the operator is a warning, because a
-     * warning changes the exit code, and every scale-up or promotion waits for a while.
+     * Returns the findings about one member, from the notes in its steward's status. Only a wait
+     * that needs the operator is a warning, because a warning changes the exit code, and every
+     * scale-up or promotion waits for a while.
      *
      * @param status null if the member has no steward
      */
@@ -32,24 +34,24 @@ final class StewardFindings {
         List<Diagnosis> findings = new ArrayList<>();
         for (AutopilotStatus.Member member : status.members()) {
             for (String note : member.id().equals(memberId) ? member.notes() : List.<String>of()) {
-                if (note.startsWith(STUCK)) {
+                if (note.startsWith(NEEDS_OPERATOR_PREFIX)) {
                     findings.add(
                             Diagnosis.of(
                                     Severity.WARNING,
                                     TOPIC,
-                                    SafeText.of(note.substring(STUCK.length())),
+                                    SafeText.of(note.substring(NEEDS_OPERATOR_PREFIX.length())),
                                     "Remove that cause. The member then continues by itself."));
                 } else if (note.startsWith(AutopilotStatus.WAITS)) {
-                    findings.add(note(note.substring(AutopilotStatus.WAITS.length())));
+                    findings.add(noteFinding(note.substring(AutopilotStatus.WAITS.length())));
                 } else if (note.startsWith(AutopilotStatus.HOLDS_BACK)) {
-                    findings.add(note("the autopilot " + note));
+                    findings.add(noteFinding("the autopilot " + note));
                 }
             }
         }
         return findings;
     }
 
-    private static Diagnosis note(String text) {
+    private static Diagnosis noteFinding(String text) {
         return Diagnosis.of(Severity.NOTE, TOPIC, SafeText.of(text), "");
     }
 }

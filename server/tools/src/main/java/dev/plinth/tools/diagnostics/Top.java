@@ -34,7 +34,7 @@ public final class Top {
      * The least number of rows to ask each member for. That is more than are usually shown, so that
      * the sum of a row also includes members on which it is small.
      */
-    private static final int SPARE_ROWS = 100;
+    private static final int REQUESTED_ROWS_MIN = 100;
 
     /**
      * Extra time for a response. Operators often run {@code top} when a member is overloaded and
@@ -54,7 +54,7 @@ public final class Top {
 
         long figure(TrafficRow row) {
             return switch (this) {
-                case SHARE -> 0; // the order in which the rows are already
+                case SHARE -> 0; // keeps the order, because reports are already sorted by share
                 case CALLS -> row.calls();
                 case IN -> row.receivedBytes();
                 case OUT -> row.sentBytes();
@@ -65,17 +65,26 @@ public final class Top {
         }
     }
 
-    /** An endpoint's report. If that is null, {@code failure} says why. */
+    /**
+     * An endpoint's report. If that is null, {@code failure} says why; otherwise {@code failure} is
+     * ignored.
+     */
     private record Outcome(@Nullable TrafficReport report, String failure) {}
 
     private final ParsedFlags flags;
     private final Console console;
     private final Layout layout;
     private final Order order;
+
+    /** How many intervals to print; 0 for no limit. */
     private final int intervals;
-    private final int rows;
+
+    private final int rowsShown;
     private final InsightRequest request;
-    private final MainStoreNote note = new MainStoreNote();
+
+    /** Tells the user that the output leaves out the keyspaces, if it has learned of any. */
+    private final MainStoreNote mainStoreNote = new MainStoreNote();
+
     private final Map<String, EtcdClient> clients = new ConcurrentHashMap<>();
 
     /** Checks the flags. */
@@ -85,19 +94,25 @@ public final class Top {
         this.layout = Layout.of(flags);
         this.order =
                 flags.choice("sort", Order.values(), one -> one.name().toLowerCase(Locale.ROOT));
-        this.intervals = flags.count("count", 0);
+        this.intervals = flags.count("count", /* min= */ 0);
         long millis = TimeUnit.NANOSECONDS.toMillis(flags.nanos("interval"));
         if (millis < InsightRequest.MILLIS_MIN || millis > InsightRequest.MILLIS_MAX) {
             throw new CommandFailure("--interval must be between 100ms and 1m");
         }
         InsightRequest shown = MemberRequests.request(flags, (int) millis);
-        this.rows = shown.limit();
+        this.rowsShown = shown.limit();
         this.request =
                 new InsightRequest(
-                        shown.prefix(), shown.depth(), Math.max(rows, SPARE_ROWS), shown.millis());
+                        shown.prefix(),
+                        shown.depth(),
+                        Math.max(rowsShown, REQUESTED_ROWS_MIN),
+                        shown.millis());
     }
 
-    /** Prints intervals until their number is reached, or no endpoint responds. */
+    /**
+     * Prints a report after each interval, until {@code --count} is reached or no endpoint
+     * responds.
+     */
     public void run(ClientSettings settings) throws ToolFailure {
         List<String> endpoints = settings.endpoints().stream().distinct().toList();
         try {
@@ -109,17 +124,20 @@ public final class Top {
         }
     }
 
+    /** Gets the report of one endpoint, which responds when it has measured for one interval. */
     private Outcome ask(ClientSettings settings, String endpoint) {
         try {
             EtcdClient client = clients.get(endpoint);
             if (client == null) {
                 client = EtcdClient.connect(settings.withEndpoints(List.of(endpoint)));
                 clients.put(endpoint, client);
-                // An endpoint that is down must not hold up the others for long.
-                var _ = note.read(MemberRequests.status(client, flags));
+                // Begin with a call that has a short deadline, so that an endpoint that is down
+                // does
+                // not hold up the others for long. It also tells whether there are keyspaces.
+                var _ = mainStoreNote.read(MemberRequests.status(client, flags));
             }
-            long patience = flags.isSet("command-timeout") ? 0 : OVERLOAD_MILLIS;
-            Deadline deadline = MemberRequests.deadline(flags, request.millis() + patience);
+            long extraMillis = flags.isSet("command-timeout") ? 0 : OVERLOAD_MILLIS;
+            Deadline deadline = MemberRequests.deadline(flags, request.millis() + extraMillis);
             TrafficReport report =
                     MemberRequests.askStore(
                             client,
@@ -128,6 +146,7 @@ public final class Top {
                             request,
                             deadline,
                             TrafficReport.class);
+            // The text is used only if the report is null: the server does not have the call.
             return new Outcome(
                     report,
                     endpoint
@@ -164,9 +183,9 @@ public final class Top {
                         sum.seconds(),
                         sum.sampled(),
                         sum.total(),
-                        first(sum.users()),
-                        first(sum.addresses()),
-                        first(sum.prefixes()));
+                        topRows(sum.users()),
+                        topRows(sum.addresses()),
+                        topRows(sum.prefixes()));
         if (layout == Layout.JSON) {
             console.println(Layout.json(shown));
         } else {
@@ -179,15 +198,15 @@ public final class Top {
         console.flush();
         failures.forEach(console::error);
         if (!flags.isGiven("keyspace")) {
-            note.print(console, MainStoreNote.FLAG);
+            mainStoreNote.print(console, MainStoreNote.FLAG);
         }
     }
 
     /** Returns the rows to show, in the order of {@code --sort}. */
-    private List<TrafficRow> first(List<TrafficRow> all) {
+    private List<TrafficRow> topRows(List<TrafficRow> all) {
         return all.stream()
                 .sorted(Comparator.comparingLong(row -> -order.figure(row)))
-                .limit(rows)
+                .limit(rowsShown)
                 .toList();
     }
 
@@ -215,15 +234,15 @@ public final class Top {
     private static String table(
             String title,
             List<TrafficRow> shown,
-            String nameless,
+            String labelIfNameless,
             TrafficReport report,
             Layout layout) {
         List<List<String>> lines = new ArrayList<>();
         for (TrafficRow row : shown) {
             lines.add(
-                    withWaits(
+                    withWaitColumn(
                             report,
-                            wait(row),
+                            waitPerCall(row),
                             List.of(
                                     Amounts.percent(row.shareOf(report.total())),
                                     rate(row.calls(), report),
@@ -234,10 +253,12 @@ public final class Top {
                                             ? "-"
                                             : Amounts.seconds(row.nanos() / 1e9 / row.calls()),
                                     Amounts.count((double) row.watchers()),
-                                    row.name().isEmpty() ? nameless : Layout.safe(row.name()))));
+                                    row.name().isEmpty()
+                                            ? labelIfNameless
+                                            : Layout.safe(row.name()))));
         }
         return layout.draw(
-                withWaits(
+                withWaitColumn(
                         report,
                         "WAIT/CALL",
                         List.of(
@@ -254,9 +275,10 @@ public final class Top {
 
     /**
      * Inserts the cell for the waiting time before the column of watchers, but only if any call had
-     * to wait.
+     * to wait. The line is the header or a row of the table.
      */
-    private static List<String> withWaits(TrafficReport report, String cell, List<String> line) {
+    private static List<String> withWaitColumn(
+            TrafficReport report, String cell, List<String> line) {
         List<String> cells = new ArrayList<>(line);
         if (report.total().waitedNanos() > 0) {
             cells.add(cells.size() - 2, cell);
@@ -264,7 +286,7 @@ public final class Top {
         return cells;
     }
 
-    private static String wait(TrafficRow row) {
+    private static String waitPerCall(TrafficRow row) {
         return row.waitedNanos() == 0
                 ? "-"
                 : Amounts.seconds(row.waitedNanos() / 1e9 / row.calls());

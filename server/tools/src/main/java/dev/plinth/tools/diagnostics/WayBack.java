@@ -31,8 +31,9 @@ import org.jspecify.annotations.Nullable;
  * docs/operate/migration.md.
  *
  * @param members the cluster as this member knows it
+ * @param isReplica whether the member is a read replica: a learner that serves all calls
  * @param quotas the number of prefix quotas
- * @param catalog null if the member's release has no keyspaces
+ * @param catalog the member's list of keyspaces; null if the member's release has no keyspaces
  */
 record WayBack(
         StatusResponse status,
@@ -57,16 +58,18 @@ record WayBack(
                     MemberRequests.ask(
                             client,
                             KeyspaceCalls.REPORT,
-                            new MemberReport.Request("", MemberReport.Detail.CATALOG),
-                            MemberRequests.deadline(flags, 0),
+                            new MemberReport.Request(
+                                    /* keyspace= */ "", MemberReport.Detail.CATALOG),
+                            MemberRequests.deadline(flags, /* moreMillis= */ 0),
                             MemberReport.class);
             return new WayBack(status, members, isReplica, countQuotas(client, flags), catalog)
                     .findings();
         } catch (CallFailure e) {
-            return List.of(note("unknown: " + SafeText.of(e.text()), ""));
+            return List.of(note("unknown: " + SafeText.of(e.text()), /* remedy= */ ""));
         }
     }
 
+    /** Counts the prefix quotas, which are stored as keys with a reserved prefix. */
     private static long countQuotas(EtcdClient client, ParsedFlags flags) throws CallFailure {
         ByteString prefix = ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
         RangeRequest request =
@@ -76,16 +79,22 @@ record WayBack(
                         .setSerializable(true)
                         .setCountOnly(true)
                         .build();
-        return client.call(KVGrpc.getRangeMethod(), request, MemberRequests.deadline(flags, 0))
+        return client.call(
+                        KVGrpc.getRangeMethod(),
+                        request,
+                        MemberRequests.deadline(flags, /* moreMillis= */ 0))
                 .getCount();
     }
 
-    /** One note for each obstacle, or else one finding that names the version of etcd. */
+    /**
+     * Returns a note for each obstacle, or else one finding that names the etcd version to go back
+     * to.
+     */
     List<Diagnosis> findings() {
         List<Diagnosis> obstacles = new ArrayList<>();
         if (quotas > 0) {
             obstacles.add(
-                    closed(
+                    obstacle(
                             "ignores prefix quotas, so its data would differ",
                             "run plinth ctl del --prefix " + NamespaceQuotas.SPACE));
         }
@@ -93,7 +102,7 @@ record WayBack(
             addKeyspaces(catalog, obstacles);
         }
         addLearners(obstacles);
-        return obstacles.isEmpty() ? List.of(open()) : obstacles;
+        return obstacles.isEmpty() ? List.of(openFinding()) : obstacles;
     }
 
     private void addKeyspaces(MemberReport report, List<Diagnosis> obstacles) {
@@ -106,20 +115,20 @@ record WayBack(
                         .count();
         if (count > 0) {
             obstacles.add(
-                    closed(
+                    obstacle(
                             "cannot serve keyspaces, and the cluster has " + count,
                             "move each one out with plinth ctl keyspace snapshot, and delete it."));
         }
         MemberReport.Access access = report.access();
         if (access != null && access.mainAdmitsOnlyListed()) {
             obstacles.add(
-                    closed(
+                    obstacle(
                             "would also admit clients that the main store does not list",
                             "stop trusting their certificates. Once no keyspace is left, run plinth ctl keyspace update main --admit all."));
         }
         if (access != null && access.refusesOlderMembers()) {
             obstacles.add(
-                    closed(
+                    obstacle(
                             "and Plinth up to 0.4.0 are kept out of the cluster",
                             "see \"Older members\" in docs/operate/keyspaces.md."));
         }
@@ -128,21 +137,22 @@ record WayBack(
     private void addLearners(List<Diagnosis> obstacles) {
         if (isReplica) {
             obstacles.add(
-                    closed(
+                    obstacle(
                             "cannot run as a replica",
                             "move this member's clients to the voters, and remove it."));
         }
         long learners = members.stream().filter(Member::getIsLearner).count();
-        if (learners > 1 && version() == CompatVersion.V3_5) {
+        if (learners > 1 && etcdVersion() == CompatVersion.V3_5) {
             obstacles.add(
-                    closed(
+                    obstacle(
                             "allows one learner, and the cluster has " + learners,
                             "promote or remove the others. Then restart each member once with --snapshot-count=1, or etcd forgets some members."));
         }
     }
 
-    private Diagnosis open() {
-        String text = "open to etcd " + version().minor();
+    /** Returns the finding for a member that etcd could replace. */
+    private Diagnosis openFinding() {
+        String text = "open to etcd " + etcdVersion().minor();
         if (status.getDbSize() > RECOMMENDED_BYTES_MAX) {
             return note(
                     text
@@ -150,25 +160,32 @@ record WayBack(
                             + Amounts.bytes((double) status.getDbSize()),
                     "Before you go back, delete keys, compact and defragment.");
         }
-        // While the version changes, the doctor shows the member with the highest one.
-        int rank = List.of(CompatVersion.values()).indexOf(version());
+        // Of all members' OK findings, the doctor shows the one with the highest rank. So while
+        // their versions differ, it shows the highest version.
+        int rank = List.of(CompatVersion.values()).indexOf(etcdVersion());
         return Diagnosis.fine(RuleEvaluation.WAY_BACK, text, rank);
     }
 
     /**
-     * The oldest etcd that accepts the member's data. The version that the member announces can be
-     * higher: during a downgrade, or beside an older etcd.
+     * Returns the oldest etcd version that accepts the member's data. The version that the member
+     * announces can be higher: during a downgrade, or beside an older etcd.
      */
-    private CompatVersion version() {
+    private CompatVersion etcdVersion() {
         String stored = status.getStorageVersion();
         return Objects.requireNonNullElse(
                 CompatVersion.ofCluster(stored.isEmpty() ? status.getVersion() : stored),
                 CompatVersion.V3_7);
     }
 
-    private Diagnosis closed(String reason, String remedy) {
+    /**
+     * Returns a note that the way back is closed.
+     *
+     * @param reason continues a sentence that begins with "etcd" and its version
+     * @param remedy continues the sentence "If you want to go back to etcd,"
+     */
+    private Diagnosis obstacle(String reason, String remedy) {
         return note(
-                "closed, because etcd " + version().minor() + " " + reason,
+                "closed, because etcd " + etcdVersion().minor() + " " + reason,
                 "If you want to go back to etcd, " + remedy);
     }
 

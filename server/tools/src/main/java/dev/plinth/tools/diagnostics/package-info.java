@@ -1,4 +1,7 @@
-/** What {@code plinth ctl du}, {@code top}, {@code doctor} and {@code console} do. */
+/**
+ * Implements {@code plinth ctl du}, {@code top}, {@code doctor}, {@code console}, {@code autopilot}
+ * and {@code backup}.
+ */
 @NullMarked
 package dev.plinth.tools.diagnostics;
 

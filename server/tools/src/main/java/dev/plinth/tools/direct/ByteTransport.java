@@ -5,7 +5,7 @@ import java.io.IOException;
 /** A blocking stream of bytes to and from a server: a TCP connection, or TLS on top of one. */
 interface ByteTransport extends AutoCloseable {
     /**
-     * Reads at least one byte.
+     * Reads at least one byte, and returns the number of bytes read.
      *
      * @throws java.net.SocketTimeoutException if none came in time; the connection is still usable
      *     then

@@ -44,20 +44,21 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>This handles only the usual case: a small request to a server that can be reached at the first
  * attempt. It leaves proxies, Unix sockets, large requests and failed connections to grpc-java,
- * which has its own retries and error messages.
+ * which has its own retries and error messages. To leave a call to grpc-java, {@link #call} returns
+ * null.
  */
 public final class DirectCalls implements Shortcut {
     /** How long to wait for a connection if there is no other address to try. */
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long SOLE_ADDRESS_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /**
-     * How long to wait for a connection if there are other addresses. It is short, because gRPC can
-     * then take over, and try all servers at once.
+     * How long to wait for a connection if there are other addresses. It is short, because
+     * grpc-java can then take over, and try all servers at once.
      */
-    private static final long HASTE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long MANY_ADDRESSES_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     /** The header for the time limit has room for eight digits. */
-    private static final long TIMEOUT_MAX = 99_999_999;
+    private static final long TIMEOUT_HEADER_MAX = 99_999_999;
 
     /** A gRPC message begins with a flag for compression and its length. */
     private static final int PREFIX_BYTES = 1 + Integer.BYTES;
@@ -81,15 +82,15 @@ public final class DirectCalls implements Shortcut {
     }
 
     /**
-     * Creates the shortcut. Returns null if the settings need gRPC, or are wrong, because gRPC then
-     * reports the error.
+     * Creates an instance. Returns null if the settings need grpc-java. It also returns null if
+     * they are invalid, so that grpc-java reports the error.
      */
     public static @Nullable DirectCalls of(EngineSettings settings, RandomGenerator random) {
         TlsFiles files = Objects.requireNonNullElse(settings.tls(), TlsFiles.NONE);
         List<Endpoint> servers = new ArrayList<>(settings.endpoints());
         Collections.shuffle(servers, random);
         for (Endpoint server : servers) {
-            if (!settings.routes().isDirect(server) || !isUsual(server.host())) {
+            if (!settings.routes().isDirect(server) || !isPlainHost(server.host())) {
                 return null;
             }
         }
@@ -97,7 +98,7 @@ public final class DirectCalls implements Shortcut {
             return null;
         }
         if (!settings.encrypts()) {
-            return new DirectCalls(settings, servers, null, null);
+            return new DirectCalls(settings, servers, /* identity= */ null, /* verifier= */ null);
         }
         try {
             Identity own = identity(files);
@@ -111,7 +112,7 @@ public final class DirectCalls implements Shortcut {
         }
     }
 
-    private static boolean isUsual(String host) {
+    private static boolean isPlainHost(String host) {
         return !host.endsWith(".") && host.matches("[A-Za-z0-9.:-]+");
     }
 
@@ -157,39 +158,44 @@ public final class DirectCalls implements Shortcut {
         }
         ByteBuffer body = ByteBuffer.allocate(PREFIX_BYTES + message.getSerializedSize());
         body.put((byte) 0).putInt(message.getSerializedSize()).put(message.toByteArray());
-        DirectConnection open = connected(deadline);
+        DirectConnection open = reuseOrConnect(deadline);
         if (deadline != null && deadline.isExpired()) {
-            return new Outcome<>(Status.DEADLINE_EXCEEDED, null, false);
+            return new Outcome<>(
+                    Status.DEADLINE_EXCEEDED, /* response= */ null, /* wasSent= */ false);
         }
         if (open == null || !open.canSend(body.capacity())) {
             return null;
         }
-        Response response = open.call(head(method, headers, deadline), body.array(), deadline);
+        Response response =
+                open.call(encodeHeaders(method, headers, deadline), body.array(), deadline);
         if (response == null) {
+            // The server has not processed the call, so grpc-java may send it again.
             return null;
         }
-        if (!response.isOfServer()) {
-            // This also cancels the call.
+        if (!response.isStatusFromServer()) {
+            // The call has failed without a status from the server. Closing also cancels it there.
             close();
         }
         Status status = Objects.requireNonNull(response.status());
-        boolean isOver = deadline != null && deadline.isExpired();
-        if (isRepeatable && !response.isOfServer() && !isOver) {
+        boolean isExpired = deadline != null && deadline.isExpired();
+        if (isRepeatable && !response.isStatusFromServer() && !isExpired) {
+            // Let grpc-java repeat the call.
             return null;
         }
-        if (isOver && status.getCode() == Status.Code.CANCELLED) {
+        if (isExpired && status.getCode() == Status.Code.CANCELLED) {
             // The server has the time limit too, and may have reset the stream first.
-            return new Outcome<>(Status.DEADLINE_EXCEEDED, null, true);
+            return new Outcome<>(
+                    Status.DEADLINE_EXCEEDED, /* response= */ null, /* wasSent= */ true);
         }
         byte[] bytes = status.isOk() ? response.message() : null;
         try {
             A parsed = bytes == null ? null : method.parseResponse(new ByteArrayInputStream(bytes));
-            return new Outcome<>(status, parsed, true);
+            return new Outcome<>(status, parsed, /* wasSent= */ true);
         } catch (StatusRuntimeException e) {
             return new Outcome<>(
                     Status.CANCELLED.withDescription("Failed to read message.").withCause(e),
-                    null,
-                    true);
+                    /* response= */ null,
+                    /* wasSent= */ true);
         }
     }
 
@@ -202,8 +208,10 @@ public final class DirectCalls implements Shortcut {
         return all.length() < Frames.PAYLOAD_MAX / 2 && all.matches("[ -~]*");
     }
 
-    private byte[] head(
-            MethodDescriptor<?, ?> method, Map<String, String> more, @Nullable Deadline deadline) {
+    private byte[] encodeHeaders(
+            MethodDescriptor<?, ?> method,
+            Map<String, String> extraHeaders,
+            @Nullable Deadline deadline) {
         Map<String, String> headers = new LinkedHashMap<>();
         headers.put(":method", "POST");
         headers.put(":scheme", settings.encrypts() ? "https" : "http");
@@ -213,19 +221,23 @@ public final class DirectCalls implements Shortcut {
         headers.put("te", "trailers");
         headers.put("user-agent", "plinth-ctl");
         if (deadline != null) {
+            // Both units are rounded up: "m" means milliseconds, and "S" seconds.
             long millis = deadline.timeRemaining(TimeUnit.MILLISECONDS) + 1;
             headers.put(
                     "grpc-timeout",
-                    millis <= TIMEOUT_MAX
+                    millis <= TIMEOUT_HEADER_MAX
                             ? Math.max(millis, 1) + "m"
-                            : Math.min(millis / 1000 + 1, TIMEOUT_MAX) + "S");
+                            : Math.min(millis / 1000 + 1, TIMEOUT_HEADER_MAX) + "S");
         }
-        headers.putAll(more);
+        headers.putAll(extraHeaders);
         return HeaderCodec.encode(headers);
     }
 
-    private @Nullable DirectConnection connected(@Nullable Deadline deadline) {
-        if (connection != null && connection.isFresh()) {
+    /**
+     * Returns the open connection if it can be reused, or else a new one; null if connecting fails.
+     */
+    private @Nullable DirectConnection reuseOrConnect(@Nullable Deadline deadline) {
+        if (connection != null && connection.isReusable()) {
             return connection;
         }
         close();
@@ -234,14 +246,17 @@ public final class DirectCalls implements Shortcut {
                 connect(servers.get(i), deadline);
             }
         } catch (SocketTimeoutException | TimeoutException _) {
-            // More servers may be silent, and the waits for them would add up.
+            // Give up: more servers may be silent, and the waits for them would add up.
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
         return connection;
     }
 
-    /** Tries the addresses of a server, as long as they fail at once. */
+    /**
+     * Tries a server's addresses in turn, and sets {@code connection} if one works. A timeout is
+     * thrown, without trying the other addresses.
+     */
     private void connect(Endpoint server, @Nullable Deadline deadline)
             throws SocketTimeoutException, TimeoutException, InterruptedException {
         InetAddress literal = literal(server.host());
@@ -251,19 +266,24 @@ public final class DirectCalls implements Shortcut {
                 tcp ->
                         settings.encrypts()
                                 ? NativeTls.connect(
-                                        tcp, identity, verifier, server.host(), literal == null)
+                                        tcp,
+                                        identity,
+                                        verifier,
+                                        server.host(),
+                                        /* isName= */ literal == null)
                                 : tcp;
-        long patience = patience(addresses.size(), deadline);
+        long waitNanos = connectWaitNanos(addresses.size(), deadline);
         for (InetAddress address : addresses) {
             try {
-                InetSocketAddress place = new InetSocketAddress(address, server.port());
-                connection = new DirectConnection(settings, place, layer, patience, deadline);
+                InetSocketAddress socketAddress = new InetSocketAddress(address, server.port());
+                connection =
+                        new DirectConnection(settings, socketAddress, layer, waitNanos, deadline);
                 authority = server.authority();
                 return;
             } catch (SocketTimeoutException e) {
                 throw e;
             } catch (IOException | RuntimeException _) {
-                // If no address works, gRPC finds the reason again.
+                // If no address works, grpc-java tries too, and reports the reason.
             }
         }
     }
@@ -272,12 +292,14 @@ public final class DirectCalls implements Shortcut {
      * Returns how many nanoseconds to wait for a connection. If there are other servers or
      * addresses, most of the call's time must remain for them.
      */
-    private long patience(int addresses, @Nullable Deadline deadline) {
+    private long connectWaitNanos(int addressCount, @Nullable Deadline deadline) {
         long left =
-                deadline == null ? PATIENCE_NANOS : deadline.timeRemaining(TimeUnit.NANOSECONDS);
-        return servers.size() == 1 && addresses == 1
-                ? Math.min(PATIENCE_NANOS, left)
-                : Math.min(HASTE_NANOS, left / 10);
+                deadline == null
+                        ? SOLE_ADDRESS_WAIT_NANOS
+                        : deadline.timeRemaining(TimeUnit.NANOSECONDS);
+        return servers.size() == 1 && addressCount == 1
+                ? Math.min(SOLE_ADDRESS_WAIT_NANOS, left)
+                : Math.min(MANY_ADDRESSES_WAIT_NANOS, left / 10);
     }
 
     private static @Nullable InetAddress literal(String host) {
@@ -297,7 +319,10 @@ public final class DirectCalls implements Shortcut {
         FutureTask<InetAddress[]> lookup = new FutureTask<>(() -> RouteResolver.addresses(host));
         var _ = Thread.ofPlatform().name("lookup").daemon().start(lookup);
         try {
-            return List.of(lookup.get(patience(1, deadline), TimeUnit.NANOSECONDS));
+            return List.of(
+                    lookup.get(
+                            connectWaitNanos(/* addressCount= */ 1, deadline),
+                            TimeUnit.NANOSECONDS));
         } catch (ExecutionException _) {
             return List.of();
         }

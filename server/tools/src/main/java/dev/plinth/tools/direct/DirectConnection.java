@@ -28,13 +28,21 @@ final class DirectConnection implements AutoCloseable {
         ByteTransport over(ByteTransport tcp) throws IOException;
     }
 
+    // The IDs of HTTP/2's settings.
     private static final short ENABLE_PUSH = 2;
     private static final short MAX_CONCURRENT_STREAMS = 3;
     private static final short INITIAL_WINDOW_SIZE = 4;
-    private static final int FIRST_WINDOW = 65_535;
+
+    /** The size with which each flow-control window of HTTP/2 begins. */
+    private static final int DEFAULT_WINDOW_BYTES = 65_535;
+
+    /** The error code with which a server resets a stream that it has not processed. */
     private static final int REFUSED_STREAM = 7;
 
-    /** gRPC for Java probes no more often than this, whatever the user asks for. */
+    /**
+     * The least time before a keep-alive ping. grpc-java has this limit too, whatever the user asks
+     * for.
+     */
     private static final long PROBE_NANOS_MIN = TimeUnit.SECONDS.toNanos(10);
 
     /**
@@ -44,56 +52,69 @@ final class DirectConnection implements AutoCloseable {
     private static final long REUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
-     * A connection that has carried this many bytes gets no further call. This class never updates
-     * the flow-control windows, so the limit makes sure that each call fits into what is left of
-     * them.
+     * A connection that has carried this many bytes gets no further call. This class does not keep
+     * track of the flow-control windows, and enlarges its own only at the start, so the limit makes
+     * sure that each call fits into what is left of them.
      */
-    private static final int REUSE_BYTES = FIRST_WINDOW - Frames.PAYLOAD_MAX;
+    private static final int REUSE_BYTES = DEFAULT_WINDOW_BYTES - Frames.PAYLOAD_MAX;
 
     private final EngineSettings settings;
     private final HeaderCodec codec = new HeaderCodec();
-    private final ByteArrayOutputStream block = new ByteArrayOutputStream();
+    private final ByteArrayOutputStream headerBlock = new ByteArrayOutputStream();
     private final ByteTransport wire;
     private final Frames frames;
     private @Nullable Deadline deadline;
+
+    /** How long the next wait for the server may take, unless the deadline comes first. */
     private long silenceNanosMax;
-    private long lastHeard;
-    private long carried;
+
+    private long lastHeardNanos;
+    private long carriedBytes;
+
+    /**
+     * The stream ID of the current call. Each call adds 2, because a client's IDs are 1, 3, 5 and
+     * so on.
+     */
     private int stream = -1;
-    private int streamWindow = FIRST_WINDOW;
+
+    /** How many bytes the server accepts on a new stream. */
+    private int streamWindow = DEFAULT_WINDOW_BYTES;
+
     private boolean takesCalls = true;
-    private boolean blockIsLast;
+    private boolean headerBlockEndsStream;
+
+    /** Whether the server has declared that it did not process the current call. */
     private boolean wasRefused;
 
     /** Why the server has announced the end of the connection; null if it has not. */
-    private @Nullable Status farewell;
+    private @Nullable Status goAwayStatus;
 
     /**
      * Connects, and waits for the server's settings. They prove that it speaks HTTP/2 and has
      * accepted the client's certificate.
      *
-     * @param patienceNanos how long the server may be silent
+     * @param waitNanos how long the server may be silent
      */
     DirectConnection(
             EngineSettings settings,
             InetSocketAddress address,
             Layer layer,
-            long patienceNanos,
+            long waitNanos,
             @Nullable Deadline deadline)
             throws IOException {
         this.settings = settings;
-        this.silenceNanosMax = patienceNanos;
+        this.silenceNanosMax = waitNanos;
         this.deadline = deadline;
         TcpTransport tcp = new TcpTransport(this::nanosLeft);
-        ByteTransport top = tcp;
+        ByteTransport outermost = tcp;
         try {
             tcp.connect(address);
-            top = layer.over(tcp);
-            this.wire = top;
-            this.frames = new Frames(top);
-            greet();
+            outermost = layer.over(tcp);
+            this.wire = outermost;
+            this.frames = new Frames(outermost);
+            exchangeSettings();
         } catch (IOException | RuntimeException e) {
-            top.close();
+            outermost.close();
             throw e;
         }
     }
@@ -104,35 +125,42 @@ final class DirectConnection implements AutoCloseable {
                 : Math.min(silenceNanosMax, deadline.timeRemaining(TimeUnit.NANOSECONDS));
     }
 
-    private void greet() throws IOException {
-        ByteBuffer own = ByteBuffer.allocate(2 * (Short.BYTES + Integer.BYTES));
-        own.putShort(ENABLE_PUSH).putInt(0);
-        own.putShort(INITIAL_WINDOW_SIZE).putInt(Integer.MAX_VALUE);
-        frames.add(Frames.SETTINGS, 0, 0, own.array());
-        ByteBuffer more = ByteBuffer.allocate(Integer.BYTES);
+    /**
+     * Sends this client's settings, with the largest possible windows, and applies those of the
+     * server.
+     */
+    private void exchangeSettings() throws IOException {
+        ByteBuffer ownSettings = ByteBuffer.allocate(2 * (Short.BYTES + Integer.BYTES));
+        ownSettings.putShort(ENABLE_PUSH).putInt(0);
+        ownSettings.putShort(INITIAL_WINDOW_SIZE).putInt(Integer.MAX_VALUE);
+        frames.add(Frames.SETTINGS, /* flags= */ 0, /* stream= */ 0, ownSettings.array());
+        ByteBuffer increment = ByteBuffer.allocate(Integer.BYTES);
         frames.add(
-                Frames.WINDOW_UPDATE, 0, 0, more.putInt(Integer.MAX_VALUE - FIRST_WINDOW).array());
+                Frames.WINDOW_UPDATE,
+                /* flags= */ 0,
+                /* stream= */ 0,
+                increment.putInt(Integer.MAX_VALUE - DEFAULT_WINDOW_BYTES).array());
         frames.flush();
         Frame first = frames.read();
         if (first.type() != Frames.SETTINGS || first.has(Frames.ACK)) {
             throw new ProtocolException("the server does not begin with its settings");
         }
-        adopt(first.payload());
-        lastHeard = System.nanoTime();
+        applySettings(first.payload());
+        lastHeardNanos = System.nanoTime();
     }
 
     /** Applies the server's settings, and queues their acknowledgement. */
-    private void adopt(ByteBuffer theirs) {
-        while (theirs.hasRemaining()) {
-            short name = theirs.getShort();
-            int value = theirs.getInt();
+    private void applySettings(ByteBuffer serverSettings) {
+        while (serverSettings.hasRemaining()) {
+            short name = serverSettings.getShort();
+            int value = serverSettings.getInt();
             if (name == INITIAL_WINDOW_SIZE) {
                 streamWindow = value;
             } else if (name == MAX_CONCURRENT_STREAMS && value == 0) {
                 takesCalls = false;
             }
         }
-        frames.add(Frames.SETTINGS, Frames.ACK, 0, new byte[0]);
+        frames.add(Frames.SETTINGS, Frames.ACK, /* stream= */ 0, new byte[0]);
     }
 
     boolean canSend(int bodyBytes) {
@@ -140,51 +168,53 @@ final class DirectConnection implements AutoCloseable {
     }
 
     /** Whether this connection may be reused for another call. */
-    boolean isFresh() {
-        return takesCalls && carried < REUSE_BYTES && System.nanoTime() - lastHeard < REUSE_NANOS;
+    boolean isReusable() {
+        return takesCalls
+                && carriedBytes < REUSE_BYTES
+                && System.nanoTime() - lastHeardNanos < REUSE_NANOS;
     }
 
     /**
      * Sends a call and waits for its end.
      *
      * @param head the encoded headers; like the body, it must fit into one frame
-     * @return null if the server has declared that it did not look at the call
+     * @return null if the server has declared that it did not process the call
      */
-    @Nullable Response call(byte[] head, byte[] body, @Nullable Deadline limit) {
+    @Nullable Response call(byte[] head, byte[] body, @Nullable Deadline callDeadline) {
         Response response = new Response(settings.receiveBytesMax());
-        deadline = limit;
+        deadline = callDeadline;
         stream += 2;
-        carried += body.length;
+        carriedBytes += body.length;
         frames.add(Frames.HEADERS, Frames.END_HEADERS, stream, head);
         frames.add(Frames.DATA, Frames.END_STREAM, stream, body);
         try {
             frames.flush();
             while (response.status() == null && !wasRefused) {
-                handle(next(), response);
+                handle(nextFrame(), response);
             }
         } catch (IOException | RuntimeException e) {
-            broke(e, response);
+            failCall(e, response);
         }
-        takesCalls &= response.isOfServer();
-        lastHeard = System.nanoTime();
+        takesCalls &= response.isStatusFromServer();
+        lastHeardNanos = System.nanoTime();
         return wasRefused ? null : response;
     }
 
-    private boolean isOver() {
+    private boolean isDeadlineExpired() {
         return deadline != null && deadline.isExpired();
     }
 
-    /** Waits for a frame, and probes a server that is silent. */
-    private Frame next() throws IOException {
+    /** Waits for a frame, and sends one keep-alive ping if the server is silent for too long. */
+    private Frame nextFrame() throws IOException {
         long probeNanos = settings.keepAliveTime().toNanos();
         silenceNanosMax = probeNanos > 0 ? Math.max(probeNanos, PROBE_NANOS_MIN) : Long.MAX_VALUE;
         try {
             return frames.read();
         } catch (SocketTimeoutException e) {
-            if (isOver()) {
+            if (isDeadlineExpired()) {
                 throw e;
             }
-            frames.add(Frames.PING, 0, 0, new byte[Long.BYTES]);
+            frames.add(Frames.PING, /* flags= */ 0, /* stream= */ 0, new byte[Long.BYTES]);
             frames.flush();
             silenceNanosMax = settings.keepAliveTimeout().toNanos();
             return frames.read();
@@ -192,17 +222,17 @@ final class DirectConnection implements AutoCloseable {
     }
 
     /** Fails the call with the status that grpc-java reports for this kind of exception. */
-    private void broke(Exception cause, Response response) {
+    private void failCall(Exception cause, Response response) {
         if (Thread.currentThread().isInterrupted()) {
             response.fail(Status.CANCELLED, "interrupted");
-        } else if (isOver()) {
+        } else if (isDeadlineExpired()) {
             response.fail(Status.DEADLINE_EXCEEDED, "deadline exceeded");
         } else if (cause instanceof SocketTimeoutException) {
             response.fail(Status.UNAVAILABLE, "Keepalive failed. The connection is likely gone");
         } else if (cause instanceof ProtocolException || cause instanceof RuntimeException) {
             response.fail(Status.INTERNAL, "http2 exception");
-        } else if (farewell != null) {
-            response.fail(farewell, String.valueOf(farewell.getDescription()));
+        } else if (goAwayStatus != null) {
+            response.fail(goAwayStatus, String.valueOf(goAwayStatus.getDescription()));
         } else if (cause instanceof EOFException) {
             response.fail(Status.UNAVAILABLE, "Network closed for unknown reason");
         } else {
@@ -215,23 +245,25 @@ final class DirectConnection implements AutoCloseable {
         boolean isOurs = frame.stream() == stream;
         switch (frame.type()) {
             case Frames.DATA -> {
-                carried += payload.capacity();
+                carriedBytes += payload.capacity();
                 if (isOurs) {
-                    response.data(payload, frame.has(Frames.END_STREAM));
+                    response.onData(payload, frame.has(Frames.END_STREAM));
                 }
             }
-            case Frames.HEADERS, Frames.CONTINUATION -> headers(frame, response);
+            case Frames.HEADERS, Frames.CONTINUATION -> handleHeaders(frame, response);
             case Frames.RST_STREAM -> {
                 if (isOurs) {
-                    reset(payload.getInt(), response);
+                    handleReset(payload.getInt(), response);
                 }
             }
             case Frames.GOAWAY -> {
                 takesCalls = false;
+                // The frame begins with the ID of the last stream that the server may have
+                // processed.
                 wasRefused = (payload.getInt() & Integer.MAX_VALUE) < stream;
-                String text = "Connection closed after GOAWAY. " + error(payload.getInt());
+                String text = "Connection closed after GOAWAY. " + errorText(payload.getInt());
                 String debug = new String(Frames.rest(payload), UTF_8);
-                farewell =
+                goAwayStatus =
                         Status.UNAVAILABLE.withDescription(
                                 debug.isEmpty() ? text : text + ", debug data: " + debug);
             }
@@ -248,9 +280,9 @@ final class DirectConnection implements AutoCloseable {
 
     private void acknowledge(Frame frame) {
         if (frame.type() == Frames.PING) {
-            frames.add(Frames.PING, Frames.ACK, 0, Frames.rest(frame.payload()));
+            frames.add(Frames.PING, Frames.ACK, /* stream= */ 0, Frames.rest(frame.payload()));
         } else {
-            adopt(frame.payload());
+            applySettings(frame.payload());
         }
         try {
             frames.flush();
@@ -260,21 +292,21 @@ final class DirectConnection implements AutoCloseable {
         }
     }
 
-    private void headers(Frame frame, Response response) throws ProtocolException {
+    private void handleHeaders(Frame frame, Response response) throws ProtocolException {
         if (frame.type() == Frames.HEADERS) {
-            blockIsLast = frame.has(Frames.END_STREAM);
+            headerBlockEndsStream = frame.has(Frames.END_STREAM);
         }
-        block.writeBytes(Frames.rest(frame.payload()));
-        if (frame.stream() != stream || block.size() > Frames.PAYLOAD_MAX) {
+        headerBlock.writeBytes(Frames.rest(frame.payload()));
+        if (frame.stream() != stream || headerBlock.size() > Frames.PAYLOAD_MAX) {
             throw new ProtocolException("headers of another stream, or too many");
         }
         if (frame.has(Frames.END_HEADERS)) {
-            response.headers(codec.decode(block.toByteArray()), blockIsLast);
-            block.reset();
+            response.onHeaders(codec.decode(headerBlock.toByteArray()), headerBlockEndsStream);
+            headerBlock.reset();
         }
     }
 
-    private void reset(int code, Response response) {
+    private void handleReset(int code, Response response) {
         wasRefused = code == REFUSED_STREAM;
         Status status =
                 switch (Http2Error.valueOf(code)) {
@@ -283,10 +315,10 @@ final class DirectConnection implements AutoCloseable {
                     case INADEQUATE_SECURITY -> Status.PERMISSION_DENIED;
                     case null, default -> Status.INTERNAL;
                 };
-        response.fail(status, "RST_STREAM closed stream. " + error(code));
+        response.fail(status, "RST_STREAM closed stream. " + errorText(code));
     }
 
-    private static String error(int code) {
+    private static String errorText(int code) {
         return "HTTP/2 error code: " + Http2Error.valueOf(code);
     }
 

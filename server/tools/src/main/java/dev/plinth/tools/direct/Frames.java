@@ -12,6 +12,7 @@ import java.nio.ByteBuffer;
  * be repeated.
  */
 final class Frames {
+    // The types of frames.
     static final int DATA = 0;
     static final int HEADERS = 1;
     static final int RST_STREAM = 3;
@@ -21,16 +22,23 @@ final class Frames {
     static final int WINDOW_UPDATE = 8;
     static final int CONTINUATION = 9;
 
+    // Flags. Their meaning depends on the type of the frame.
     static final int ACK = 1;
     static final int END_STREAM = 1;
     static final int END_HEADERS = 4;
 
-    /** The size that both sides must accept. */
+    /** The largest payload of a frame: HTTP/2's default, which both sides must accept. */
     static final int PAYLOAD_MAX = 16 << 10;
 
+    // Two more flags, which only read() needs.
     private static final int PADDED = 8;
     private static final int PRIORITY = 0x20;
     private static final int PRIORITY_BYTES = 5;
+
+    /**
+     * The size of a frame's header: 3 bytes of length, the type, the flags, and 4 bytes of stream
+     * ID.
+     */
     private static final int HEAD_BYTES = 9;
 
     /**
@@ -50,6 +58,7 @@ final class Frames {
 
     Frames(ByteTransport wire) {
         this.wire = wire;
+        // The first flush begins with HTTP/2's connection preface.
         out.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(US_ASCII));
     }
 
@@ -68,18 +77,19 @@ final class Frames {
     }
 
     Frame read() throws IOException {
-        await(HEAD_BYTES);
+        bufferAtLeast(HEAD_BYTES);
         int length = in.getInt(in.position()) >>> Byte.SIZE;
         if (length > PAYLOAD_MAX) {
             throw new ProtocolException("a frame of " + length + " bytes");
         }
-        await(HEAD_BYTES + length);
+        bufferAtLeast(HEAD_BYTES + length);
         int type = in.getInt() & 0xFF;
         int flags = in.get() & 0xFF;
         int stream = in.getInt() & Integer.MAX_VALUE;
         ByteBuffer payload = in.slice(in.position(), length);
         in.position(in.position() + length);
         if ((type == DATA || type == HEADERS) && (flags & PADDED) != 0) {
+            // The first byte is the length of the padding at the end.
             payload.limit(length - (payload.get() & 0xFF));
         }
         if (type == HEADERS && (flags & PRIORITY) != 0) {
@@ -88,8 +98,9 @@ final class Frames {
         return new Frame(type, flags, stream, payload);
     }
 
-    private void await(int bytes) throws IOException {
+    private void bufferAtLeast(int bytes) throws IOException {
         while (in.remaining() < bytes) {
+            // Move the unread bytes to the front, and read more bytes behind them.
             in.compact().flip();
             in.limit(in.limit() + wire.read(in.array(), in.limit(), in.capacity() - in.limit()));
         }

@@ -23,24 +23,26 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client's side of a TLS connection, by BoringSSL. It uses the library's Java binding, because
- * Netty's engine around it takes longer to start than all the rest of a command. One thread at a
- * time.
+ * The client's side of a TLS connection, implemented with BoringSSL. It uses the library's Java
+ * binding directly, because Netty's engine around it takes longer to start than all the rest of a
+ * command. Only one thread at a time may use a connection.
  */
 public final class NativeTls implements ByteTransport {
     private static final boolean IS_AVAILABLE = load();
 
-    /** Larger than a TLS record. */
+    /** The size of each buffer, which is larger than a TLS record. */
     private static final int BUFFER_BYTES = 32 << 10;
 
-    /** As in Netty, the verifier sees only so many of the server's certificates. */
+    /** As in Netty, the verifier sees at most this many of the server's certificates. */
     private static final int CHAIN_LENGTH_MAX = 10;
 
     private final ByteTransport below;
+    // BoringSSL needs direct buffers: two for encrypted bytes, and one for plain text. The
+    // transport below needs an array.
     private final ByteBuffer received = ByteBuffer.allocateDirect(BUFFER_BYTES).limit(0);
     private final ByteBuffer toSend = ByteBuffer.allocateDirect(BUFFER_BYTES);
-    private final ByteBuffer plain = ByteBuffer.allocateDirect(BUFFER_BYTES);
-    private final byte[] copy = new byte[BUFFER_BYTES];
+    private final ByteBuffer plainText = ByteBuffer.allocateDirect(BUFFER_BYTES);
+    private final byte[] heapBuffer = new byte[BUFFER_BYTES];
     private final Session session;
 
     private NativeTls(ByteTransport below, Session session) {
@@ -58,8 +60,8 @@ public final class NativeTls implements ByteTransport {
             System.loadLibrary("netty_tcnative_linux_" + (isArm ? "aarch_64" : "x86_64"));
             return Library.initialize("provided", null);
         } catch (Exception | LinkageError _) {
-            // Netty also finds the library in its jar.
-            return TlsEngine.obstacle(null) == null;
+            // Let Netty try, which also finds the library in its jar. No obstacle means success.
+            return TlsEngine.obstacle(/* own= */ null) == null;
         }
     }
 
@@ -69,14 +71,15 @@ public final class NativeTls implements ByteTransport {
 
     /**
      * Whether BoringSSL confirms that a private key belongs to its certificate. This tries only
-     * keys on elliptic curves, for which the JDK's check takes a new process a fifth of a second.
+     * keys on elliptic curves, for which the JDK's check takes a fifth of a second in a new
+     * process. It returns false for other keys.
      */
     public static boolean accepts(Identity identity) {
         if (!IS_AVAILABLE || !(identity.key() instanceof ECKey)) {
             return false;
         }
         try {
-            Session.open(identity, null, "").close();
+            Session.open(identity, /* verifier= */ null, /* host= */ "").close();
             return true;
         } catch (SSLException _) {
             return false;
@@ -117,8 +120,8 @@ public final class NativeTls implements ByteTransport {
     @Override
     public int read(byte[] into, int offset, int length) throws IOException {
         int wanted = Math.min(length, BUFFER_BYTES);
-        int count = run(() -> SSL.readFromSSL(session.ssl, Buffer.address(plain), wanted));
-        plain.get(0, into, offset, count);
+        int count = run(() -> SSL.readFromSSL(session.ssl, Buffer.address(plainText), wanted));
+        plainText.get(0, into, offset, count);
         return count;
     }
 
@@ -126,14 +129,20 @@ public final class NativeTls implements ByteTransport {
     public void write(byte[] bytes, int offset, int length) throws IOException {
         for (int done = 0; done < length; ) {
             int part = Math.min(length - done, BUFFER_BYTES);
-            plain.put(0, bytes, offset + done, part);
-            done += run(() -> SSL.writeToSSL(session.ssl, Buffer.address(plain), part));
+            plainText.put(0, bytes, offset + done, part);
+            done += run(() -> SSL.writeToSSL(session.ssl, Buffer.address(plainText), part));
         }
     }
 
-    /** Repeats an operation, and moves the bytes that it waits for, until it has a result. */
+    /**
+     * Repeats an operation of BoringSSL until it returns a positive number, and returns that
+     * number. After each attempt, this sends the encrypted bytes that BoringSSL has produced, and
+     * reads more if it needs them.
+     */
     private int run(IntSupplier operation) throws IOException {
         while (true) {
+            // Lend the unread bytes to the BIO, which is BoringSSL's buffer for the network. The
+            // last argument of bioSetByteBuffer says whether the memory is for output.
             long unread = Buffer.address(received) + received.position();
             SSL.bioSetByteBuffer(session.bio, unread, received.remaining(), false);
             int result = operation.getAsInt();
@@ -141,19 +150,21 @@ public final class NativeTls implements ByteTransport {
             // BoringSSL keeps its errors per platform thread, and a virtual thread may move to
             // another one when it waits.
             SSL.clearError();
+            // Skip what BoringSSL has consumed, and then send what it has buffered for the server.
             received.position(received.limit() - SSL.bioLengthByteBuffer(session.bio));
             while (SSL.bioLengthNonApplication(session.bio) > 0) {
                 SSL.bioSetByteBuffer(session.bio, Buffer.address(toSend), BUFFER_BYTES, true);
                 int count = SSL.bioFlushByteBuffer(session.bio);
-                toSend.get(0, copy, 0, count);
-                below.write(copy, 0, count);
+                toSend.get(0, heapBuffer, 0, count);
+                below.write(heapBuffer, 0, count);
             }
             if (result > 0) {
                 return result;
             } else if (error == SSL.SSL_ERROR_WANT_READ) {
-                int count = below.read(copy, 0, BUFFER_BYTES);
-                received.clear().put(copy, 0, count).flip();
+                int count = below.read(heapBuffer, 0, BUFFER_BYTES);
+                received.clear().put(heapBuffer, 0, count).flip();
             } else if (error == SSL.SSL_ERROR_ZERO_RETURN) {
+                // The server has ended the TLS session.
                 throw new EOFException();
             } else if (error != SSL.SSL_ERROR_WANT_WRITE) {
                 throw new SSLException("TLS error " + error);
@@ -171,6 +182,7 @@ public final class NativeTls implements ByteTransport {
     private static final class Session extends CertificateVerifier {
         private final @Nullable HandshakeVerifier verifier;
         private final String host;
+        // The addresses of BoringSSL's SSL_CTX, SSL and BIO. Freeing the SSL frees the BIO too.
         private long context;
         private long ssl;
         private long bio;
@@ -188,7 +200,7 @@ public final class NativeTls implements ByteTransport {
             try {
                 session.configure();
                 if (identity != null) {
-                    session.show(identity);
+                    session.setIdentity(identity);
                 }
                 return session;
             } catch (Exception e) {
@@ -204,6 +216,7 @@ public final class NativeTls implements ByteTransport {
          */
         private void configure() throws Exception {
             context = SSLContext.make(SSL.SSL_PROTOCOL_ALL, SSL.SSL_MODE_CLIENT);
+            // false selects the cipher suites of TLS 1.2, not those of TLS 1.3.
             if (!SSLContext.setCipherSuite(context, "ECDHE+AESGCM", false)
                     || !SSLContext.setCurvesList(
                             context, "X25519MLKEM768", "X25519", "P-256", "P-384", "P-521")) {
@@ -213,18 +226,19 @@ public final class NativeTls implements ByteTransport {
                     context, new String[] {"h2"}, SSL.SSL_SELECTOR_FAILURE_NO_ADVERTISE);
             SSLContext.setVerify(context, SSL.SSL_CVERIFY_REQUIRED, CHAIN_LENGTH_MAX);
             SSLContext.setCertVerifyCallback(context, this);
+            // false selects the side of the client.
             ssl = SSL.newSSL(context, false);
             bio = SSL.bioNewByteBuffer(ssl, BUFFER_BYTES);
         }
 
         /** Sets the client's certificate and key. */
-        private void show(Identity identity) throws Exception {
+        private void setIdentity(Identity identity) throws Exception {
             StringBuilder certificates = new StringBuilder();
             for (X509Certificate one : identity.chain()) {
                 certificates.append(PemKeys.text("CERTIFICATE", one.getEncoded()));
             }
-            long chainText = memory(certificates.toString());
-            long keyText = memory(PemKeys.text("PRIVATE KEY", identity.key().getEncoded()));
+            long chainText = newMemoryBio(certificates.toString());
+            long keyText = newMemoryBio(PemKeys.text("PRIVATE KEY", identity.key().getEncoded()));
             long chain = 0;
             long key = 0;
             try {
@@ -244,7 +258,7 @@ public final class NativeTls implements ByteTransport {
         }
 
         /** Copies a text into a memory buffer (BIO) of BoringSSL, which the caller frees. */
-        private static long memory(String text) throws Exception {
+        private static long newMemoryBio(String text) throws Exception {
             ByteBuffer bytes = ByteBuffer.allocateDirect(text.length());
             long memory = SSL.newMemBIO();
             bytes.put(text.getBytes(US_ASCII));
@@ -257,12 +271,12 @@ public final class NativeTls implements ByteTransport {
         }
 
         @Override
-        public int verify(long connection, byte[][] shown, String method) {
+        public int verify(long connection, byte[][] serverChain, String method) {
             try {
                 if (verifier != null) {
-                    X509Certificate[] chain = new X509Certificate[shown.length];
+                    X509Certificate[] chain = new X509Certificate[serverChain.length];
                     for (int i = 0; i < chain.length; i++) {
-                        chain[i] = PemKeys.certificate(shown[i]);
+                        chain[i] = PemKeys.certificate(serverChain[i]);
                     }
                     verifier.verifyServer(chain, host);
                 }

@@ -15,27 +15,30 @@ import org.jspecify.annotations.Nullable;
  */
 final class Response {
     private final int bytesMax;
+
+    /** The start of a gRPC message: a flag for compression, and the length. */
     private final ByteBuffer prefix = ByteBuffer.allocate(1 + Integer.BYTES);
+
     private @Nullable ByteBuffer message;
     private @Nullable Status status;
-    private boolean isOfServer;
-    private boolean hasHead;
+    private boolean isStatusFromServer;
+    private boolean hasHeaders;
 
     Response(int bytesMax) {
         this.bytesMax = bytesMax;
     }
 
-    /** Null until the call has ended. */
+    /** Returns the call's status; null until the call has ended. */
     @Nullable Status status() {
         return status;
     }
 
-    /** Whether the status is one that the server has sent. */
-    boolean isOfServer() {
-        return isOfServer;
+    /** Whether the server has sent the status in a {@code grpc-status} header. */
+    boolean isStatusFromServer() {
+        return isStatusFromServer;
     }
 
-    /** Null unless the whole message has arrived. */
+    /** Returns the message; null unless all of it has arrived. */
     byte @Nullable [] message() {
         return message == null || message.hasRemaining() ? null : message.array();
     }
@@ -44,24 +47,27 @@ final class Response {
         status = failure.withDescription(text);
     }
 
-    void headers(Map<String, String> headers, boolean isLast) {
+    /**
+     * Handles a block of headers: those before the message, or the trailers with the call's status.
+     */
+    void onHeaders(Map<String, String> headers, boolean endsStream) {
         String code = headers.get("grpc-status");
         String http = headers.getOrDefault(":status", "");
         String type = headers.get("content-type");
-        if (isLast && code != null) {
+        if (endsStream && code != null) {
             status =
                     Status.fromCodeValue(Integer.parseInt(code))
                             .withDescription(unescape(headers.get("grpc-message")));
-            isOfServer = true;
-        } else if (!hasHead && http.startsWith("1")) {
+            isStatusFromServer = true;
+        } else if (!hasHeaders && http.startsWith("1")) {
             // An interim response, after which the real one comes.
             return;
-        } else if (!hasHead && (type == null || !type.startsWith("application/grpc"))) {
+        } else if (!hasHeaders && (type == null || !type.startsWith("application/grpc"))) {
             fail(ofHttp(http), "HTTP status code " + http + "\ninvalid content-type: " + type);
-        } else if (isLast) {
+        } else if (endsStream) {
             fail(Status.UNKNOWN, "missing GRPC status in response");
         }
-        hasHead = true;
+        hasHeaders = true;
     }
 
     /**
@@ -89,7 +95,11 @@ final class Response {
                         text.replaceAll("%(?!\\p{XDigit}{2})", "%25").replace("+", "%2B"), UTF_8);
     }
 
-    void data(ByteBuffer data, boolean isLast) throws ProtocolException {
+    /**
+     * Handles the payload of a DATA frame, which may contain any part of the prefix and the
+     * message.
+     */
+    void onData(ByteBuffer data, boolean endsStream) throws ProtocolException {
         move(data, prefix);
         if (message == null && !prefix.hasRemaining()) {
             int size = prefix.getInt(1);
@@ -104,10 +114,10 @@ final class Response {
         if (message != null) {
             move(data, message);
         }
-        if (!hasHead || prefix.get(0) != 0 || data.hasRemaining()) {
+        if (!hasHeaders || prefix.get(0) != 0 || data.hasRemaining()) {
             throw new ProtocolException("not one uncompressed message");
         }
-        if (isLast) {
+        if (endsStream) {
             fail(Status.INTERNAL, "Received unexpected EOS on DATA frame from server");
         }
     }

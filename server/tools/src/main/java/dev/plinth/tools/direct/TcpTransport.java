@@ -9,8 +9,8 @@ import java.nio.channels.SocketChannel;
 import java.util.function.LongSupplier;
 
 /**
- * A TCP connection. An interrupt closes it. Writes have no time limit, so the caller must send no
- * more than the system buffers.
+ * A blocking TCP connection, which is closed if the thread that uses it is interrupted. Writes have
+ * no time limit, so the caller must send no more than fits into the kernel's buffers.
  */
 final class TcpTransport implements ByteTransport {
     private final Socket socket;
@@ -19,7 +19,7 @@ final class TcpTransport implements ByteTransport {
     /**
      * Creates a socket that is not connected yet.
      *
-     * @param nanosLeft how long the next wait may take
+     * @param nanosLeft is asked before connecting and before each read how long that may take
      */
     TcpTransport(LongSupplier nanosLeft) throws IOException {
         this.socket = SocketChannel.open().socket();
@@ -60,7 +60,7 @@ final class TcpTransport implements ByteTransport {
         try {
             socket.close();
         } catch (IOException _) {
-            // Nothing waits to be sent.
+            // The failure does not matter, because no data is waiting to be sent.
         }
     }
 }

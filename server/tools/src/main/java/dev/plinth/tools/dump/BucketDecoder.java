@@ -22,22 +22,24 @@ final class BucketDecoder {
     private static final int REVISION_BYTES = 17;
     private static final int TOMBSTONE_BYTES = 18;
     private static final byte TOMBSTONE = 't';
-    private static final Set<String> NUMBERS = Set.of("consistent_index", "term");
-    private static final Set<String> REVISIONS =
+    private static final Set<String> META_KEYS_WITH_NUMBER = Set.of("consistent_index", "term");
+    private static final Set<String> META_KEYS_WITH_REVISION =
             Set.of("scheduledCompactRev", "finishedCompactRev");
 
-    private static final Pattern LINE_ENDS = Pattern.compile("\\n *");
+    private static final Pattern LINE_BREAK_AND_INDENT = Pattern.compile("\\n *");
 
     private BucketDecoder() {}
 
     /**
      * A revision, as stored in the keys of the bucket {@code key} and in some values of {@code
-     * meta}.
+     * meta}: 8 bytes for {@code main}, an underscore, and 8 bytes for {@code sub}. A tombstone,
+     * which marks a deletion, has a further byte {@code t}.
      */
     record RevisionBytes(long main, long sub, boolean tombstone) {
         static RevisionBytes of(byte[] bytes) throws InvalidProtocolBufferException {
-            boolean hasLength = bytes.length == REVISION_BYTES || bytes.length == TOMBSTONE_BYTES;
-            if (!hasLength || bytes[8] != '_') {
+            boolean hasValidLength =
+                    bytes.length == REVISION_BYTES || bytes.length == TOMBSTONE_BYTES;
+            if (!hasValidLength || bytes[8] != '_') {
                 throw new InvalidProtocolBufferException("no revision: " + GoText.quote(bytes));
             }
             ByteBuffer buffer = ByteBuffer.wrap(bytes);
@@ -86,11 +88,11 @@ final class BucketDecoder {
                 stored.getVersion());
     }
 
-    /** Prints binary Kubernetes objects as one line of JSON, and quotes everything else. */
+    /** Formats binary Kubernetes objects as one line of JSON, and quotes everything else. */
     private static String valueText(byte[] value) {
         if (KubernetesValue.isBinary(value)) {
             try {
-                return LINE_ENDS.matcher(KubernetesValue.json(value)).replaceAll("");
+                return LINE_BREAK_AND_INDENT.matcher(KubernetesValue.json(value)).replaceAll("");
             } catch (UndecodableException _) {
                 // It only starts like a Kubernetes object.
             }
@@ -110,7 +112,7 @@ final class BucketDecoder {
 
     private static String auth(byte[] key, byte[] value) {
         boolean isRevision = new String(key, UTF_8).equals("authRevision");
-        return entry(key, isRevision ? number(value) : list(value));
+        return entry(key, isRevision ? number(value) : byteList(value));
     }
 
     private static String role(byte[] value) throws InvalidProtocolBufferException {
@@ -135,11 +137,11 @@ final class BucketDecoder {
 
     private static String meta(byte[] key, byte[] value) throws InvalidProtocolBufferException {
         String name = new String(key, UTF_8);
-        if (REVISIONS.contains(name)) {
+        if (META_KEYS_WITH_REVISION.contains(name)) {
             RevisionBytes revision = RevisionBytes.of(value);
             return entry(key, "{" + revision.main + " " + revision.sub + "}");
         }
-        return entry(key, NUMBERS.contains(name) ? number(value) : list(value));
+        return entry(key, META_KEYS_WITH_NUMBER.contains(name) ? number(value) : byteList(value));
     }
 
     private static String entry(byte[] key, String value) {
@@ -149,11 +151,11 @@ final class BucketDecoder {
     private static String number(byte[] value) {
         return value.length == Long.BYTES
                 ? Long.toUnsignedString(ByteBuffer.wrap(value).getLong())
-                : list(value);
+                : byteList(value);
     }
 
     /** The bytes as decimal numbers, as Go prints them: {@code [1 2 3]}. */
-    private static String list(byte[] value) {
+    private static String byteList(byte[] value) {
         return IntStream.range(0, value.length)
                 .mapToObj(i -> Integer.toString(value[i] & 0xFF))
                 .collect(Collectors.joining(" ", "[", "]"));

@@ -14,6 +14,7 @@ import java.util.Set;
  * order of their declaration; fields that are not set are left out.
  */
 final class CompactText {
+    /** The text that is printed instead of a secret. */
     static final String REMOVED = "<value removed>";
 
     private static final Set<String> SECRETS = Set.of("password", "hashedPassword", "simple_token");

@@ -14,6 +14,7 @@ import java.util.List;
  * STATUS|DATA}.
  */
 final class DecoderProgram implements AutoCloseable {
+    // Both texts are those of etcd's tool, including the misspelled "deliminator".
     private static final String NO_FORMAT =
             "decoder output format is not right, print output anyway";
     private static final String AMBIGUOUS =
@@ -28,7 +29,8 @@ final class DecoderProgram implements AutoCloseable {
         ProcessBuilder builder =
                 new ProcessBuilder(List.of(command.strip().split("\\s+")))
                         .redirectError(ProcessBuilder.Redirect.INHERIT);
-        // The launcher has replaced the user's locale for this process only.
+        // The launcher has replaced the user's locale for this process. Give the program the
+        // user's own.
         UserVariables.restore(builder.environment());
         process = builder.start();
         requests = process.outputWriter(StandardCharsets.US_ASCII);

@@ -17,12 +17,12 @@ import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 
 /**
- * Everything that the dumps take from the outside.
+ * The files, output streams and clock that {@code dump-db} and {@code dump-logs} use.
  *
- * @param directory base of relative paths on the command line
+ * @param directory the directory against which relative paths on the command line are resolved
  * @param out receives the dump
- * @param clock for the dates of messages
- * @param zone for the dates of messages
+ * @param clock gives the dates of messages, and times the wait for a file lock
+ * @param zone the time zone for the dates of messages
  */
 public record DumpContext(
         Disk disk, Path directory, PrintStream out, PrintStream err, Clock clock, ZoneId zone) {
@@ -44,7 +44,9 @@ public record DumpContext(
                 ZoneId.systemDefault());
     }
 
-    /** Prints a message after the date and time, like Go's log package. */
+    /**
+     * Prints a message to the error stream, with the date and time in front, like Go's log package.
+     */
     void log(String message) {
         err.println(
                 DATE.format(Instant.ofEpochMilli(clock.wallMillis()).atZone(zone)) + " " + message);

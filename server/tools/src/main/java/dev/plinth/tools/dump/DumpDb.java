@@ -8,7 +8,7 @@ import java.io.InputStream;
 import java.util.List;
 
 /**
- * {@code plinth dump-db}: prints a database as text, in the format of etcd's own tool. Changes
+ * {@code plinth dump-db}: prints a database as text, in the format of etcd's own tool. It changes
  * nothing.
  */
 public final class DumpDb {
@@ -32,6 +32,6 @@ public final class DumpDb {
                                 new ListBucketCommand(context).command(),
                                 new ScanKeysCommand(context).command());
         Console console = Console.of(InputStream.nullInputStream(), context.out(), context.err());
-        return new CommandLine(root, console, false).execute(words);
+        return new CommandLine(root, console, /* repeatsErrors= */ false).execute(words);
     }
 }

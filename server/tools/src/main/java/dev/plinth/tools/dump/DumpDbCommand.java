@@ -17,11 +17,11 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /**
- * A command of {@code dump-db}. It reports errors as a dated line on the error stream, without the
- * usage text.
+ * The base class of the subcommands of {@code plinth dump-db}. It reports errors as a dated line on
+ * the error stream, without the usage text.
  */
 abstract class DumpDbCommand extends ToolCommand {
-    private static final String FILE_SUFFIX = "db";
+    private static final String DB_FILE_NAME = "db";
     private static final Flag TIMEOUT =
             Flag.goDuration(
                     "timeout",
@@ -37,6 +37,7 @@ abstract class DumpDbCommand extends ToolCommand {
         this.argumentsMin = argumentsMin;
     }
 
+    /** Prints the subcommand's output. The number of arguments has been checked. */
     abstract void dump() throws CommandFailure, IOException;
 
     final DumpContext context() {
@@ -70,9 +71,10 @@ abstract class DumpDbCommand extends ToolCommand {
     final Path file() throws CommandFailure, IOException {
         String named = argument(0);
         Path path =
-                named.endsWith(FILE_SUFFIX)
+                named.endsWith(DB_FILE_NAME)
                         ? Path.of(named)
-                        : DataDirPath.locate(Path.of(named)).resolve("member", "snap", FILE_SUFFIX);
+                        : DataDirPath.locate(Path.of(named))
+                                .resolve("member", "snap", DB_FILE_NAME);
         Path file = context.directory().resolve(path);
         if (!context.disk().exists(file)) {
             throw new CommandFailure(GoText.quote(path.toString()) + " does not exist");
@@ -80,7 +82,7 @@ abstract class DumpDbCommand extends ToolCommand {
         return file;
     }
 
-    /** Reads from a snapshot of the database. */
+    /** A task that reads the database in one transaction. */
     @FunctionalInterface
     interface Reading {
         void accept(ReadTransaction transaction) throws CommandFailure, IOException;

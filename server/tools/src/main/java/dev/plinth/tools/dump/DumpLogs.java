@@ -40,32 +40,36 @@ import java.util.stream.Collectors;
  * of 3.6. It takes no locks and changes nothing, so it can run while the member runs.
  */
 public final class DumpLogs {
-    private static final String SNAP = "start-snap";
-    private static final String START = "start-index";
-    private static final String END = "end-index";
-    private static final String WAL = "wal-dir";
-    private static final String TYPE = "entry-type";
+    private static final String START_SNAP = "start-snap";
+    private static final String START_INDEX = "start-index";
+    private static final String END_INDEX = "end-index";
+    private static final String WAL_DIR = "wal-dir";
+    private static final String ENTRY_TYPE = "entry-type";
     private static final String DECODER = "stream-decoder";
     private static final String RAW = "raw";
 
-    /** In the order of the usage. */
+    /** The flags, in the order in which the usage lists them. */
     private static final FlagTable FLAGS =
             FlagTable.of(
-                    index(END, "The index to stop dumping before; 0 for none"),
-                    new GoFlag(TYPE, new FlagSyntax.Text(), EntryFilter.DEFAULT, EntryFilter.USAGE),
+                    indexFlag(END_INDEX, "The index to stop dumping before; 0 for none"),
+                    new GoFlag(
+                            ENTRY_TYPE,
+                            new FlagSyntax.Text(),
+                            EntryFilter.DEFAULT,
+                            EntryFilter.USAGE),
                     new GoFlag(
                             RAW,
                             new FlagSyntax.Bool(),
                             "false",
                             "Print each record, even if the log is damaged"),
-                    index(START, "The index after which to start dumping"),
-                    text(SNAP, "The base name of snapshot file to start dumping"),
-                    text(
+                    indexFlag(START_INDEX, "The index after which to start dumping"),
+                    textFlag(START_SNAP, "The base name of snapshot file to start dumping"),
+                    textFlag(
                             DECODER,
                             "The program that decodes requests: it reads one line of hexadecimal digits for\n"
                                     + "each entry and answers with one line \"status|data\""),
-                    text(
-                            WAL,
+                    textFlag(
+                            WAL_DIR,
                             "If set, dumps the log in this folder instead of 'data-dir/member/wal'"));
 
     private final DumpContext context;
@@ -78,11 +82,11 @@ public final class DumpLogs {
         this.flags = flags;
     }
 
-    private static GoFlag index(String name, String help) {
+    private static GoFlag indexFlag(String name, String help) {
         return new GoFlag(name, FlagSyntax.Whole.UINT64, "0", help);
     }
 
-    private static GoFlag text(String name, String help) {
+    private static GoFlag textFlag(String name, String help) {
         return new GoFlag(name, new FlagSyntax.Text(), "", help);
     }
 
@@ -129,12 +133,12 @@ public final class DumpLogs {
         for (GoFlag flag : FLAGS.all()) {
             boolean isText = flag.type() instanceof FlagSyntax.Text;
             String label = isText ? " string" : flag.name().equals(RAW) ? "" : " uint";
-            String initial =
+            String defaultNote =
                     isText && !flag.defaultText().isEmpty()
                             ? " (default " + GoText.quote(flag.defaultText()) + ")"
                             : "";
             to.println("  -" + flag.name() + label);
-            to.println("    \t" + flag.help().replace("\n", "\n    \t") + initial);
+            to.println("    \t" + flag.help().replace("\n", "\n    \t") + defaultNote);
         }
     }
 
@@ -147,7 +151,7 @@ public final class DumpLogs {
             throw new CommandFailure(
                     "Must provide data-dir argument (got [" + String.join(" ", arguments) + "])");
         }
-        if (!flags.text(SNAP).isEmpty() && unsigned(START) != 0) {
+        if (!flags.text(START_SNAP).isEmpty() && unsigned(START_INDEX) != 0) {
             throw new CommandFailure("start-snap and start-index flags cannot be used together.");
         }
         Path member;
@@ -159,9 +163,9 @@ public final class DumpLogs {
             throw new CommandFailure(String.valueOf(e.getMessage()));
         }
         Path wal =
-                flags.text(WAL).isEmpty()
+                flags.text(WAL_DIR).isEmpty()
                         ? member.resolve("wal")
-                        : context.directory().resolve(flags.text(WAL));
+                        : context.directory().resolve(flags.text(WAL_DIR));
         if (flags.bool(RAW)) {
             dumpRaw(wal);
         } else {
@@ -170,12 +174,14 @@ public final class DumpLogs {
     }
 
     private void dumpRaw(Path wal) throws CommandFailure {
-        if (!flags.text(SNAP).isEmpty() || flags.isGiven(TYPE) || flags.isGiven(DECODER)) {
+        if (!flags.text(START_SNAP).isEmpty()
+                || flags.isGiven(ENTRY_TYPE)
+                || flags.isGiven(DECODER)) {
             throw new CommandFailure(
                     "flags --start-snap, --entry-type, --stream-decoder cannot be used in the RAW mode.");
         }
         try {
-            new RawLog(context, unsigned(START)).print(wal);
+            new RawLog(context, unsigned(START_INDEX)).print(wal);
         } catch (IOException e) {
             throw new CommandFailure("Error: Failed to read directory content: " + e.getMessage());
         }
@@ -185,7 +191,9 @@ public final class DumpLogs {
 
     private void dumpEntries(Path wal, Path snap) throws CommandFailure {
         SnapshotMark from =
-                flags.isGiven(START) ? markOfIndex(wal) : markOfSnapshot(snapshotFile(snap));
+                flags.isGiven(START_INDEX)
+                        ? startAtIndex(wal)
+                        : startAtSnapshot(snapshotFile(snap));
         Replay replay = replay(wal, from);
         List<LogEntry> entries = replay.entries().stream().filter(this::isBeforeEnd).toList();
         printMetadata(replay);
@@ -204,18 +212,22 @@ public final class DumpLogs {
     }
 
     private boolean isBeforeEnd(LogEntry entry) {
-        long end = unsigned(END);
+        long end = unsigned(END_INDEX);
         return end == 0 || Long.compareUnsigned(entry.index(), end) < 0;
     }
 
-    private SnapshotMark markOfIndex(Path wal) throws CommandFailure {
-        long index = unsigned(START);
+    /**
+     * Prints that the dump starts at {@code -start-index}, and returns the position after which the
+     * log is read: the log's snapshot mark at that index, or else a made-up one with term 0.
+     */
+    private SnapshotMark startAtIndex(Path wal) throws CommandFailure {
+        long index = unsigned(START_INDEX);
         out.println("Start dumping log entries from index " + Long.toUnsignedString(index) + ".");
         try {
             return SnapshotMarks.valid(context.disk(), wal).stream()
                     .filter(mark -> mark.index() == index)
                     .findFirst()
-                    .orElse(new SnapshotMark(index, 0, null));
+                    .orElse(new SnapshotMark(index, /* term= */ 0, /* confState= */ null));
         } catch (IOException e) {
             throw new CommandFailure("Failed reading WAL: " + e.getMessage());
         }
@@ -223,9 +235,9 @@ public final class DumpLogs {
 
     private Optional<SnapshotFile> snapshotFile(Path snap) throws CommandFailure {
         try {
-            String chosen = flags.text(SNAP);
+            String chosen = flags.text(START_SNAP);
             return chosen.isEmpty()
-                    ? newest(snap)
+                    ? newestSnapshot(snap)
                     : Optional.of(SnapshotDirectory.read(context.disk(), snap.resolve(chosen)));
         } catch (IOException e) {
             throw new CommandFailure("Failed loading snapshot: " + e.getMessage());
@@ -233,10 +245,10 @@ public final class DumpLogs {
     }
 
     /**
-     * Finds the newest readable snapshot. It skips unreadable files, while a member would rename
-     * them.
+     * Finds the newest readable snapshot. It only skips unreadable files, whereas a member would
+     * rename them.
      */
-    private Optional<SnapshotFile> newest(Path snap) throws IOException {
+    private Optional<SnapshotFile> newestSnapshot(Path snap) throws IOException {
         if (!context.disk().exists(snap)) {
             return Optional.empty();
         }
@@ -255,7 +267,11 @@ public final class DumpLogs {
         return Optional.empty();
     }
 
-    private SnapshotMark markOfSnapshot(Optional<SnapshotFile> found) throws CommandFailure {
+    /**
+     * Prints the snapshot, and returns the position after which the log is read. Without a
+     * snapshot, that is the start of the log.
+     */
+    private SnapshotMark startAtSnapshot(Optional<SnapshotFile> found) throws CommandFailure {
         out.println("Snapshot:");
         SnapshotMark mark = SnapshotMark.START;
         if (found.isEmpty()) {
@@ -273,7 +289,7 @@ public final class DumpLogs {
                                     .collect(Collectors.joining(" ", " nodes=[", "]"))
                             + " confstate="
                             + ConfStateJson.write(members));
-            mark = new SnapshotMark(file.index(), file.term(), null);
+            mark = new SnapshotMark(file.index(), file.term(), /* confState= */ null);
         }
         out.println("Start dumping log entries from snapshot.");
         return mark;
@@ -290,7 +306,8 @@ public final class DumpLogs {
     private Replay replay(Path wal, SnapshotMark from) throws CommandFailure {
         try {
             Replay replay = Replay.read(context.disk(), wal, from);
-            if (!replay.isSnapshotFound() && !flags.isGiven(START)) {
+            // With -start-index, the log need not have a snapshot mark at that position.
+            if (!replay.isSnapshotFound() && !flags.isGiven(START_INDEX)) {
                 throw new CommandFailure("Failed reading WAL: wal: snapshot not found");
             }
             return replay;
@@ -307,6 +324,8 @@ public final class DumpLogs {
         long node = 0;
         long cluster = 0;
         try {
+            // The log's metadata record has the member's ID in field 1, and the cluster's in field
+            // 2.
             CodedInputStream in = CodedInputStream.newInstance(replay.metadata());
             for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
                 switch (WireFormat.getTagFieldNumber(tag)) {
@@ -318,7 +337,14 @@ public final class DumpLogs {
         } catch (IOException e) {
             throw new CommandFailure("Failed reading WAL: metadata record: " + e.getMessage());
         }
-        LogState state = replay.state().orElse(new LogState(0, 0, 0, new byte[0]));
+        LogState state =
+                replay.state()
+                        .orElse(
+                                new LogState(
+                                        /* term= */ 0,
+                                        /* vote= */ 0,
+                                        /* commit= */ 0,
+                                        new byte[0]));
         out.println("WAL metadata:");
         out.println(
                 "nodeID="
@@ -334,7 +360,7 @@ public final class DumpLogs {
     }
 
     private void printEntries(List<LogEntry> entries, String decoderCommand) throws CommandFailure {
-        String types = flags.text(TYPE);
+        String types = flags.text(ENTRY_TYPE);
         EntryFilter filter =
                 new EntryFilter(
                         types,

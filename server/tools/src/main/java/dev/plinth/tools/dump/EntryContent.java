@@ -27,13 +27,19 @@ import java.util.Set;
  * The decoded content of an entry of the write-ahead log, as {@code plinth dump-logs} prints it.
  */
 sealed interface EntryContent {
-    /** Releases up to 3.6 can embed a V2 request in this field of the current request. */
+    /**
+     * The number of the field of {@code InternalRaftRequest} in which etcd up to 3.6 can embed a
+     * request of the V2 API.
+     */
     int EMBEDDED_V2 = 2;
 
-    /** Methods of V2 requests. */
+    /** The methods of V2 requests. */
     Set<String> METHODS = Set.of("GET", "QGET", "PUT", "POST", "DELETE", "SYNC");
 
-    /** Returns the entry's type and its data, separated by a tab. */
+    /**
+     * Returns the entry's type and its data, separated by a tab. The type is {@code norm} for a
+     * normal entry, and {@code conf} for a change of the membership.
+     */
     String text();
 
     /** A request of the V3 API. */
@@ -47,7 +53,7 @@ sealed interface EntryContent {
     /**
      * A request for the V2 store, which etcd up to 3.5 has besides the V3 store.
      *
-     * @param nanos time since the epoch
+     * @param nanos the time in a SYNC request, in nanoseconds since the epoch
      */
     record V2(String method, String path, String value, long nanos) implements EntryContent {
         /** The format of Go's {@code time.Time} in UTC. */
@@ -68,24 +74,28 @@ sealed interface EntryContent {
                                 "method=SYNC time="
                                         + GoText.quote(TIME.format(Instant.EPOCH.plusNanos(nanos)));
                         case "QGET", "DELETE" ->
-                                "method=" + method + " path=" + excerpt(path, 64, 64);
+                                "method="
+                                        + method
+                                        + " path="
+                                        + excerpt(path, /* headLength= */ 64, /* tailLength= */ 64);
                         default ->
                                 "method="
                                         + method
                                         + " path="
-                                        + excerpt(path, 64, 64)
+                                        + excerpt(path, /* headLength= */ 64, /* tailLength= */ 64)
                                         + " val="
-                                        + excerpt(value, 128, 0);
+                                        + excerpt(
+                                                value, /* headLength= */ 128, /* tailLength= */ 0);
                     };
         }
 
         /** Shows only the start and the end of a long text. */
-        private static String excerpt(String text, int start, int end) {
-            return text.length() < start + end
+        private static String excerpt(String text, int headLength, int tailLength) {
+            return text.length() < headLength + tailLength
                     ? GoText.quote(text)
-                    : GoText.quote(text.substring(0, start))
+                    : GoText.quote(text.substring(0, headLength))
                             + "..."
-                            + GoText.quote(text.substring(text.length() - end));
+                            + GoText.quote(text.substring(text.length() - tailLength));
         }
     }
 
@@ -96,7 +106,7 @@ sealed interface EntryContent {
         }
     }
 
-    /** A request that cannot be read. */
+    /** An entry that cannot be decoded. Its {@code kind} is {@code norm} or {@code conf}. */
     record Unknown(String kind) implements EntryContent {
         @Override
         public String text() {
@@ -117,10 +127,9 @@ sealed interface EntryContent {
     static EntryContent of(LogEntry entry) {
         byte[] payload = payload(entry);
         if (entry.type() == EntryType.NORMAL.number()) {
-            return request(payload);
+            return decodeNormal(payload);
         }
-        // All membership changes of etcd have this type; the newer one, CONF_CHANGE_V2, is not
-        // used.
+        // etcd uses CONF_CHANGE for all membership changes, and not the newer CONF_CHANGE_V2.
         if (entry.type() != EntryType.CONF_CHANGE.number()) {
             return new Unknown("conf");
         }
@@ -133,29 +142,30 @@ sealed interface EntryContent {
     }
 
     /**
-     * Reads a normal entry: a current request, a V2 request inside a current one, or just a V2
-     * request. The last kind often does not parse as a current request.
+     * Decodes a normal entry. It is an {@code InternalRaftRequest}, which may have a V2 request
+     * embedded, or a bare V2 request. The last kind often does not parse as an {@code
+     * InternalRaftRequest}.
      */
-    private static EntryContent request(byte[] payload) {
+    private static EntryContent decodeNormal(byte[] payload) {
         try {
             InternalRaftRequest request = InternalRaftRequest.parseFrom(payload);
             var unknown = request.getUnknownFields();
-            List<ByteString> second = unknown.getField(EMBEDDED_V2).getLengthDelimitedList();
-            if (second.isEmpty()) {
+            List<ByteString> embedded = unknown.getField(EMBEDDED_V2).getLengthDelimitedList();
+            if (embedded.isEmpty()) {
                 return new Internal(withoutPassword(request));
             }
-            ByteString field = second.getFirst();
-            return v2(isMethod(field) ? payload : field.toByteArray());
+            ByteString field = embedded.getFirst();
+            return decodeV2(isV2Method(field) ? payload : field.toByteArray());
         } catch (InvalidProtocolBufferException e) {
-            return v2(payload);
+            return decodeV2(payload);
         }
     }
 
     /**
-     * Whether the entry is just a V2 request. If it parses as a current request, its method is in
-     * the field for embedded requests.
+     * Whether field 2 holds the name of a V2 method instead of an embedded request. The entry is
+     * then a bare V2 request, which has its method in field 2.
      */
-    private static boolean isMethod(ByteString field) {
+    private static boolean isV2Method(ByteString field) {
         return METHODS.contains(field.toString(StandardCharsets.US_ASCII));
     }
 
@@ -168,8 +178,10 @@ sealed interface EntryContent {
         return shown.build();
     }
 
-    /** Decodes an etcdserverpb.Request: method 2, path 3, value 4, time 15. */
-    private static EntryContent v2(byte[] bytes) {
+    /**
+     * Decodes a V2 request ({@code etcdserverpb.Request}). The cases below are its field numbers.
+     */
+    private static EntryContent decodeV2(byte[] bytes) {
         String method = "";
         String path = "";
         String value = "";

@@ -16,11 +16,15 @@ import java.util.function.Predicate;
 final class EntryFilter {
     static final String DEFAULT = "Normal,ConfigChange";
 
+    /**
+     * The test for each kind, by its name. {@code IRR} stands for {@code InternalRaftRequest}, and
+     * {@code Request} is a request of the V2 API.
+     */
     private static final Map<String, Predicate<EntryContent>> KINDS =
             new TreeMap<>(
                     Map.ofEntries(
-                            Map.entry("ConfigChange", EntryFilter::isChange),
-                            Map.entry("Normal", content -> !isChange(content)),
+                            Map.entry("ConfigChange", EntryFilter::isMembershipChange),
+                            Map.entry("Normal", content -> !isMembershipChange(content)),
                             Map.entry("Request", EntryContent.V2.class::isInstance),
                             Map.entry("InternalRaftRequest", Internal.class::isInstance),
                             Map.entry("IRRRange", has(InternalRaftRequest::hasRange)),
@@ -41,12 +45,12 @@ final class EntryFilter {
     private final List<Predicate<EntryContent>> wanted = new ArrayList<>();
 
     /**
-     * Creates a filter from a list of kinds.
+     * Creates a filter from a comma-separated list of kinds.
      *
      * @param unknown called for each unknown kind, which is ignored
      */
-    EntryFilter(String list, Consumer<String> unknown) {
-        for (String name : list.split(",", -1)) {
+    EntryFilter(String kindNames, Consumer<String> unknown) {
+        for (String name : kindNames.split(",", -1)) {
             Predicate<EntryContent> kind = KINDS.get(name);
             if (kind == null) {
                 unknown.accept(name);
@@ -60,7 +64,7 @@ final class EntryFilter {
         return wanted.stream().anyMatch(kind -> kind.test(content));
     }
 
-    private static boolean isChange(EntryContent content) {
+    private static boolean isMembershipChange(EntryContent content) {
         return content instanceof EntryContent.Membership
                 || (content instanceof EntryContent.Unknown(String kind) && kind.equals("conf"));
     }

@@ -6,8 +6,8 @@ import dev.plinth.mvcc.backend.BackendHash;
 import java.io.IOException;
 
 /**
- * {@code plinth dump-db hash}: prints the storage hash, which leaves out data that may differ
- * between members.
+ * {@code plinth dump-db hash}: prints a hash of all buckets of the database. It leaves out the
+ * entries that may differ between members.
  */
 final class HashCommand extends DumpDbCommand {
     HashCommand(DumpContext context) {
@@ -15,7 +15,7 @@ final class HashCommand extends DumpDbCommand {
                 context,
                 new Command(
                         "hash [data dir or db file path]", "hash computes the hash of db file."),
-                1);
+                /* argumentsMin= */ 1);
     }
 
     @Override

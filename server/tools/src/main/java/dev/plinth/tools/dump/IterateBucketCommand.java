@@ -24,29 +24,29 @@ final class IterateBucketCommand extends DumpDbCommand {
                         .flags(
                                 Flag.unsigned(
                                         "limit",
-                                        0,
+                                        /* initial= */ 0,
                                         "max number of key-value pairs to iterate (0 to iterate"
                                                 + " all)"),
                                 Flag.bool("decode", "true to decode Protocol Buffer encoded data")),
-                2);
+                /* argumentsMin= */ 2);
     }
 
     @Override
     void dump() throws CommandFailure, IOException {
-        long most = flags().number("limit");
+        long limit = flags().number("limit");
         read(transaction -> {
             Bucket bucket = transaction.root().bucket(RawText.encode(argument(1)));
             if (bucket == null) {
                 throw new CommandFailure("got nil bucket for " + argument(1));
             }
-            print(bucket.cursor(), most);
+            print(bucket.cursor(), limit);
         });
     }
 
-    private void print(Cursor cursor, long most) throws CommandFailure {
+    private void print(Cursor cursor, long limit) throws CommandFailure {
         long printed = 0;
         for (boolean more = cursor.last(); more; more = cursor.previous()) {
-            if (most != 0 && printed++ == most) {
+            if (limit != 0 && printed++ == limit) {
                 return;
             }
             byte[] key = cursor.keyBytes();

@@ -11,7 +11,7 @@ final class ListBucketCommand extends DumpDbCommand {
         super(
                 context,
                 new Command("list-bucket [data dir or db file path]", "bucket lists all buckets."),
-                1);
+                /* argumentsMin= */ 1);
     }
 
     @Override

@@ -20,10 +20,11 @@ import java.util.Locale;
  * Runs {@code plinth dump-logs -raw}. It prints each record of the write-ahead log as one line,
  * without checking snapshot marks or the order, and continues after records with a wrong CRC. A CRC
  * covers all records before its own, so after one damaged record all CRCs are wrong, up to the next
- * CRC record, which starts anew. Not thread-safe.
+ * record of the type CRC, which starts a new chain. Not thread-safe.
  */
 final class RawLog {
     private static final String SUFFIX = ".wal";
+    // The types of records.
     private static final int METADATA = 1;
     private static final int ENTRY = 2;
     private static final int STATE = 3;
@@ -33,12 +34,15 @@ final class RawLog {
     private final DumpContext context;
     private final PrintStream out;
     private final long firstIndex;
+
+    /** Whether a wrong CRC has been reported since the last CRC record. */
     private boolean isChainBroken;
 
     /**
      * Prepares a dump.
      *
-     * @param firstIndex leaves out entries, states and snapshots with a smaller index
+     * @param firstIndex the first index to print; entries, hard states and snapshot marks with a
+     *     smaller one are left out
      */
     RawLog(DumpContext context, long firstIndex) {
         this.context = context;
@@ -51,7 +55,9 @@ final class RawLog {
         try {
             for (String name : context.disk().list(directory)) {
                 if (name.endsWith(SUFFIX)) {
-                    files.add(context.disk().open(directory.resolve(name), 0, OpenFlag.READ));
+                    files.add(
+                            context.disk()
+                                    .open(directory.resolve(name), /* mode= */ 0, OpenFlag.READ));
                 } else {
                     context.log("Warning: Ignoring not .wal file: " + name);
                 }
@@ -69,7 +75,7 @@ final class RawLog {
     private void printAll(RecordScanner scanner) throws IOException {
         try {
             while (next(scanner)) {
-                print(scanner);
+                printRecord(scanner);
             }
             out.println("EOF: All entries were processed.");
         } catch (WalException e) {
@@ -82,8 +88,8 @@ final class RawLog {
     }
 
     /**
-     * Moves to the next record with a correct CRC. It prints the others too, and reports the error
-     * once until the next CRC record.
+     * Moves to the next record with a correct CRC. On the way, this prints the records with a wrong
+     * CRC, and reports only the first of them in each chain. Returns false at the end of the log.
      */
     private boolean next(RecordScanner scanner) throws IOException {
         while (true) {
@@ -97,13 +103,13 @@ final class RawLog {
                     context.log("Error: Reading entry failed with CRC error: " + e.getMessage());
                     isChainBroken = true;
                 }
-                print(scanner);
+                printRecord(scanner);
                 scanner.skipMismatch();
             }
         }
     }
 
-    private void print(RecordScanner scanner) {
+    private void printRecord(RecordScanner scanner) {
         if (scanner.type() == CRC) {
             isChainBroken = false;
             out.println("CRC: " + Integer.toUnsignedString(scanner.crc()));
@@ -117,6 +123,8 @@ final class RawLog {
                     "Error: unreadable record at " + scanner.nextOffset() + ": " + e.getMessage());
             return;
         }
+        // The numbers below are those of protobuf fields. Field 3 is the index of an entry, and the
+        // commit index of a hard state. Field 1 is the index of a snapshot mark.
         switch (scanner.type()) {
             case METADATA ->
                     out.printf(

@@ -28,20 +28,25 @@ final class ScanKeysCommand extends DumpDbCommand {
                         "scan-keys [data dir or db file path] [start revision]",
                         "scan-keys scans all the key-value pairs starting from a specific revision"
                                 + " in the key space."),
-                2);
+                /* argumentsMin= */ 2);
     }
 
     @Override
     void dump() throws CommandFailure, IOException {
-        long start = GoNumbers.parseInt(argument(1));
+        long startRevision = GoNumbers.parseInt(argument(1));
+        // Warn of pages that do not match their saved checksums. The predicate selects all pages.
         SavedChecksums.warnings(context().disk(), file(), context().clock(), _ -> true)
                 .forEach(context()::log);
         try (RawPages pages = RawPages.open(context().disk(), file())) {
-            // The number of pages in use. It is unsigned, and may be damaged.
-            long mark = pages.highWaterMark();
-            long end = mark < 0 ? pages.pagesInFile() : Math.min(mark, pages.pagesInFile());
+            // The number of pages in use. It may be damaged, and it is unsigned, so a negative
+            // value stands for a huge one.
+            long highWaterMark = pages.highWaterMark();
+            long end =
+                    highWaterMark < 0
+                            ? pages.pagesInFile()
+                            : Math.min(highWaterMark, pages.pagesInFile());
             for (long page = FIRST_PAGE; page < end; ) {
-                page += scan(pages, page, start);
+                page += printPage(pages, page, startRevision);
             }
         }
     }
@@ -50,10 +55,10 @@ final class ScanKeysCommand extends DumpDbCommand {
      * Prints the keys of a page. Returns the number of pages that it spans: a page with large
      * entries continues on the overflow pages after it.
      */
-    private long scan(RawPages pages, long page, long start) {
+    private long printPage(RawPages pages, long page, long startRevision) {
         try (RawRun run = pages.read(page)) {
             if (run.type().equals(LEAF)) {
-                print(run, page, start);
+                printLeaf(run, page, startRevision);
             }
             return run.overflow() + 1;
         } catch (DatabaseException e) {
@@ -63,7 +68,7 @@ final class ScanKeysCommand extends DumpDbCommand {
         }
     }
 
-    private void print(RawRun run, long page, long start) {
+    private void printLeaf(RawRun run, long page, long startRevision) {
         for (int i = 0; i < run.count(); i++) {
             if (run.isBucket(i)) {
                 // The page belongs to the list of buckets and has no revisions.
@@ -72,7 +77,7 @@ final class ScanKeysCommand extends DumpDbCommand {
             byte[] key = run.key(i);
             try {
                 RevisionBytes revision = RevisionBytes.of(key);
-                if (revision.main() < start) {
+                if (revision.main() < startRevision) {
                     continue;
                 }
                 String place = "pageID=" + page + ", index=" + i + "/" + (run.count() - 1);

@@ -23,7 +23,7 @@ import java.util.zip.ZipOutputStream;
  * of all keyspaces into one {@link SnapshotArchive}. It saves the stores one after the other, so
  * their snapshots are of slightly different moments.
  */
-public record AllStoresSaver(Invocation run) {
+public record AllStoresSaver(Invocation invocation) {
     /** Writes the snapshot of the main store. */
     public interface MainStore {
         void writeTo(OutputStream out) throws CallFailure, IOException;
@@ -32,24 +32,28 @@ public record AllStoresSaver(Invocation run) {
     /**
      * The result of saving.
      *
-     * @param file the name that the file has got
+     * @param file the name of the saved file. If a keyspace has failed and the wanted name is
+     *     taken, it ends with {@code .incomplete}
      * @param failed the keyspaces that could not be saved. The file has all others
      */
     public record Saved(String file, List<String> failed) {}
 
     public Saved save(String file, MainStore main) throws CallFailure, IOException {
-        try (MemberConnections members = new MemberConnections(run.flags(), run.settings());
-                SnapshotFile out = new SnapshotFile(run.directory(), file)) {
-            // List the keyspaces first, so that the main store's snapshot lists each keyspace that
-            // the file has.
-            Response<MemberReport> first =
-                    members.first(new MemberReport.Request("", MemberReport.Detail.CATALOG));
+        try (MemberConnections connections =
+                        new MemberConnections(invocation.flags(), invocation.settings());
+                SnapshotFile out = new SnapshotFile(invocation.directory(), file)) {
+            // List the keyspaces first. The main store's snapshot includes the list of keyspaces,
+            // and so has a record of each keyspace in the archive.
+            Response<MemberReport> catalog =
+                    connections.preferredReport(
+                            new MemberReport.Request(
+                                    /* keyspace= */ "", MemberReport.Detail.CATALOG));
             List<KeyspaceEntry> keyspaces =
-                    first.document().keyspaces().stream()
+                    catalog.document().keyspaces().stream()
                             .filter(each -> each.state() == Keyspace.State.ACTIVE)
                             .toList();
-            if (!first.document().isCurrent()) {
-                run.warn(
+            if (!catalog.document().isCurrent()) {
+                invocation.warn(
                         "the main store has no quorum, so the list of keyspaces may be out of date");
             }
             ZipOutputStream zip = SnapshotArchive.writeTo(Channels.newOutputStream(out.channel()));
@@ -69,14 +73,19 @@ public record AllStoresSaver(Invocation run) {
                 zip.putNextEntry(SnapshotArchive.entryOf(each.name(), each.id()));
                 try {
                     long bytes =
-                            new SnapshotSaver(run.about(each.name()), members, Layout.SIMPLE)
+                            new SnapshotSaver(
+                                            invocation.forKeyspace(each.name()),
+                                            connections,
+                                            Layout.SIMPLE)
                                     .writeTo(zip);
-                    run.console().error("saved " + title + ": " + Amounts.bytes((double) bytes));
+                    invocation
+                            .console()
+                            .error("saved " + title + ": " + Amounts.bytes((double) bytes));
                 } catch (CallFailure | RefusedException e) {
                     // Its entry in the archive stays incomplete, so a restore reports it as missing
                     // too.
                     failed.add(each.name());
-                    run.warn("cannot save " + title + ": " + e.getMessage());
+                    invocation.warn("cannot save " + title + ": " + e.getMessage());
                 }
             }
             zip.finish();

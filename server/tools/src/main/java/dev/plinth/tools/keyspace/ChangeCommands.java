@@ -33,11 +33,11 @@ import org.jspecify.annotations.Nullable;
  * Runs the subcommands of {@code plinth ctl keyspace} that change something: {@code create}, {@code
  * update}, {@code delete}, {@code undelete}, {@code disarm}, {@code repair} and {@code restore}.
  * Each builds a {@link ChangeRequest} from the flags, sends it with a {@link ChangeSubmitter}, and
- * prints the outcome.
+ * prints the outcome. The <i>maker</i> is the member that gets the request and makes the change.
  */
 final class ChangeCommands {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
-    private static final List<String> SOURCE_FLAGS =
+    private static final List<String> FLAGS_THAT_NEED_FROM =
             List.of(
                     "to-time",
                     "to-revision",
@@ -47,62 +47,70 @@ final class ChangeCommands {
                     "wal-dir",
                     "bump-revision");
 
-    private final Invocation run;
+    private final Invocation invocation;
     private final ParsedFlags flags;
     private final Input input;
     private final String name;
-    private final MemberConnections members;
-    private final ChangeMessages announcements;
+    private final MemberConnections connections;
+    private final ChangeMessages messages;
     private final FollowUpWarnings followUps;
 
-    ChangeCommands(Invocation run, MemberConnections members, ChangeMessages announcements) {
-        this.run = run;
-        this.flags = run.flags();
+    ChangeCommands(Invocation invocation, MemberConnections connections, ChangeMessages messages) {
+        this.invocation = invocation;
+        this.flags = invocation.flags();
         this.input = new Input(flags);
-        this.name = run.name();
-        this.members = members;
-        this.announcements = announcements;
-        this.followUps = new FollowUpWarnings(run, members);
+        this.name = invocation.name();
+        this.connections = connections;
+        this.messages = messages;
+        this.followUps = new FollowUpWarnings(invocation, connections);
     }
 
     void create() throws CommandFailure, ToolFailure, CallFailure, IOException {
         ChangeRequest.Settings settings =
                 new ChangeRequest.Settings(
-                        Address.NONE, input.address(Address.NONE), input.quotaBytes());
+                        /* before= */ Address.NONE,
+                        input.editedAddress(Address.NONE),
+                        input.quotaBytes());
         if (settings.address().equals(Address.NONE)) {
             throw new CommandFailure(
                     "clients need a way to reach it: give --port, --server-name or --client-name");
         }
-        for (String flag : SOURCE_FLAGS) {
+        for (String flag : FLAGS_THAT_NEED_FROM) {
             if (flags.isGiven(flag) && !flags.isGiven("from")) {
                 throw new CommandFailure("--" + flag + " needs --from");
             }
         }
-        long bump = input.bump(0);
-        Response<MemberReport> first = first();
-        if (flags.isOn("if-missing") && acceptsExisting(first, settings)) {
+        long bump = input.revisionBump(/* min= */ 0);
+        Response<MemberReport> maker = chooseMaker();
+        if (flags.isOn("if-missing") && acceptsExisting(maker, settings)) {
             return;
         }
-        ChangeRequest change = change(Action.CREATE, input.id(), settings, 0);
-        ChangeSubmitter proposal = new ChangeSubmitter(run, members, first);
+        ChangeRequest change =
+                changeRequest(Action.CREATE, input.id(), settings, /* keepMillis= */ 0);
+        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, maker);
         Outcome outcome;
-        try (PreparedSnapshot snapshot = flags.isGiven("from") ? snapshot() : null) {
-            proposal.check(change);
+        try (PreparedSnapshot snapshot = flags.isGiven("from") ? prepareSnapshot() : null) {
+            submitter.check(change);
             outcome =
                     snapshot == null
-                            ? proposal.make(change)
-                            : proposal.make(
-                                    change, snapshot.build(name, 0, bump), snapshot.revision());
+                            ? submitter.make(change)
+                            : submitter.make(
+                                    change,
+                                    snapshot.build(name, /* liveRevision= */ 0, bump),
+                                    snapshot.revision());
         } catch (CallFailure e) {
-            // Several pods may run the same script at the same time.
-            if (flags.isOn("if-missing") && acceptsExisting(first(), settings)) {
+            // Another caller may have just created it: several pods may run the same script.
+            if (flags.isOn("if-missing") && acceptsExisting(chooseMaker(), settings)) {
                 return;
             }
             throw e;
         }
-        announcements.print(
-                "Created keyspace " + name + ".", outcome, first.document().members(), true);
-        followUps.warnOfEarlierClients(first.document(), outcome);
+        messages.print(
+                "Created keyspace " + name + ".",
+                outcome,
+                maker.document().members(),
+                /* showsAccess= */ true);
+        followUps.warnOfEarlierClients(maker.document(), outcome);
         followUps.warnOfClosedPort(Address.NONE, outcome);
     }
 
@@ -110,31 +118,31 @@ final class ChangeCommands {
      * Handles {@code --if-missing}. If the keyspace exists, this says so and returns true. If it is
      * still being created, this waits for that first.
      */
-    private boolean acceptsExisting(Response<MemberReport> first, ChangeRequest.Settings wanted)
+    private boolean acceptsExisting(Response<MemberReport> maker, ChangeRequest.Settings wanted)
             throws CallFailure, ToolFailure {
-        var end = ChangeSubmitter.end(flags);
-        for (MemberReport report = first.document(); ; report = first().document()) {
+        var deadline = ChangeSubmitter.deadline(flags);
+        for (MemberReport report = maker.document(); ; report = chooseMaker().document()) {
             KeyspaceEntry entry;
             try {
-                entry = Lookup.live(report.keyspaces(), name, "");
+                entry = Lookup.live(report.keyspaces(), name, /* id= */ "");
             } catch (RefusedException _) {
                 return false;
             }
             if (entry.state() == Keyspace.State.ACTIVE) {
                 if (!entry.address().equals(wanted.address())
                         || (flags.isGiven("quota") && entry.quotaBytes() != wanted.quotaBytes())) {
-                    run.warn(
+                    invocation.warn(
                             "its settings differ from these flags; plinth ctl keyspace update changes them");
                 }
-                announcements.print(
+                messages.print(
                         "Keyspace " + name + " exists already.",
                         Outcome.unchanged(report.member(), MainAccess.UNCHANGED, entry),
                         report.members(),
-                        true);
+                        /* showsAccess= */ true);
                 return true;
             }
-            if (end.isExpired() || Thread.currentThread().isInterrupted()) {
-                throw ChangeSubmitter.late(name);
+            if (deadline.isExpired() || Thread.currentThread().isInterrupted()) {
+                throw ChangeSubmitter.timeoutFailure(name);
             }
             EtcdClient.pause(POLL_NANOS);
         }
@@ -153,95 +161,115 @@ final class ChangeCommands {
             throw new CommandFailure(
                     "the main store has the ports of --listen-client-urls, and the quota of --quota-backend-bytes");
         }
+        // 0 stands for an unchanged quota.
         long quota = flags.isGiven("quota") ? input.quotaBytes() : 0;
-        Response<MemberReport> first = first();
-        MemberReport report = first.document();
+        Response<MemberReport> maker = chooseMaker();
+        MemberReport report = maker.document();
         if (isMain && !decisions.isEmpty() && report.access() == null) {
             throw ToolFailure.error(
-                    first.endpoint()
+                    maker.endpoint()
                             + " runs Plinth 0.4.0, which knows neither --admit nor --older-members; upgrade it first");
         }
         Address before = report.main();
         if (!isMain) {
-            KeyspaceEntry entry = Lookup.live(report.keyspaces(), name, "");
+            KeyspaceEntry entry = Lookup.live(report.keyspaces(), name, /* id= */ "");
             before = entry.address();
             quota = quota == 0 ? entry.quotaBytes() : quota;
         }
-        Address after = isMain ? input.address(before) : input.ofKeyspace(before);
+        Address after = isMain ? input.editedAddress(before) : input.editedKeyspaceAddress(before);
         ChangeRequest change =
-                change(
+                changeRequest(
                         Action.UPDATE,
-                        "",
+                        /* id= */ "",
                         new ChangeRequest.Settings(before, after, quota, decisions),
-                        0);
-        ChangeSubmitter proposal = new ChangeSubmitter(run, members, first);
+                        /* keepMillis= */ 0);
+        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, maker);
         if (!after.equals(before) || !decisions.isEmpty()) {
-            proposal.check(change);
+            submitter.check(change);
         }
-        Outcome outcome = proposal.make(change);
+        Outcome outcome = submitter.make(change);
         if (isMain) {
-            announcements.printMain(after, outcome);
+            messages.printMain(after, outcome);
         } else {
-            announcements.print("Updated keyspace " + name + ".", outcome, report.members(), true);
+            messages.print(
+                    "Updated keyspace " + name + ".",
+                    outcome,
+                    report.members(),
+                    /* showsAccess= */ true);
             followUps.warnOfClosedPort(before, outcome);
             if (flags.isGiven("quota")) {
-                followUps.warnOfRefusedPuts(first.endpoint(), outcome);
+                followUps.warnOfRefusedPuts(maker.endpoint(), outcome);
             }
         }
     }
 
     void delete() throws CommandFailure, ToolFailure, CallFailure, RefusedException, IOException {
-        long keep = input.keepMillis();
-        requireKeyspace();
-        Response<MemberReport> first = first();
-        KeyspaceEntry entry = Lookup.toDelete(first.document().keyspaces(), name, input.id());
-        run.confirm(
+        long keepMillis = input.keepMillis();
+        rejectMainStore();
+        Response<MemberReport> maker = chooseMaker();
+        KeyspaceEntry entry = Lookup.toDelete(maker.document().keyspaces(), name, input.id());
+        invocation.confirm(
                 "This deletes keyspace "
                         + name
-                        + (keep == 0
+                        + (keepMillis == 0
                                 ? " for good."
                                 : ". Its files stay for " + flags.text("keep") + "."));
         // Send the ID, so that this cannot delete a keyspace that has taken over the name while the
         // user typed.
         Outcome outcome =
-                new ChangeSubmitter(run, members, first)
-                        .make(change(Action.DELETE, entry.id(), null, keep));
-        boolean isKept = keep > 0 && outcome.former() != null;
-        announcements.print(
+                new ChangeSubmitter(invocation, connections, maker)
+                        .make(
+                                changeRequest(
+                                        Action.DELETE,
+                                        entry.id(),
+                                        /* settings= */ null,
+                                        keepMillis));
+        // former() is the deleted keyspace.
+        boolean isKept = keepMillis > 0 && outcome.former() != null;
+        messages.print(
                 "Deleted keyspace " + name + (isKept ? "." : ". The members remove its files now."),
                 isKept ? outcome : withoutFormer(outcome),
-                first.document().members(),
-                false);
+                maker.document().members(),
+                /* showsAccess= */ false);
     }
 
+    /**
+     * Removes the deleted or replaced keyspace from an outcome, so that no message says that its
+     * files are kept.
+     */
     private static Outcome withoutFormer(Outcome outcome) {
         return new Outcome(
                 outcome.member(),
                 outcome.access(),
                 outcome.keyspace(),
-                null,
-                null,
+                /* former= */ null,
+                /* formerFiles= */ null,
                 outcome.isStarting(),
                 outcome.gains());
     }
 
     void undelete() throws CommandFailure, ToolFailure, CallFailure {
-        requireKeyspace();
-        Response<MemberReport> first = first();
-        ChangeRequest change = change(Action.UNDELETE, input.id(), null, 0);
-        ChangeSubmitter proposal = new ChangeSubmitter(run, members, first);
-        proposal.check(change);
-        Outcome outcome = proposal.make(change);
-        announcements.print(
-                "Brought keyspace " + name + " back.", outcome, first.document().members(), true);
-        followUps.warnOfEarlierClients(first.document(), outcome);
+        rejectMainStore();
+        Response<MemberReport> maker = chooseMaker();
+        ChangeRequest change =
+                changeRequest(
+                        Action.UNDELETE, input.id(), /* settings= */ null, /* keepMillis= */ 0);
+        ChangeSubmitter submitter = new ChangeSubmitter(invocation, connections, maker);
+        submitter.check(change);
+        Outcome outcome = submitter.make(change);
+        messages.print(
+                "Brought keyspace " + name + " back.",
+                outcome,
+                maker.document().members(),
+                /* showsAccess= */ true);
+        followUps.warnOfEarlierClients(maker.document(), outcome);
     }
 
     void disarm() throws CommandFailure, ToolFailure, CallFailure, RefusedException {
-        requireKeyspace();
+        rejectMainStore();
         Survey<MemberReport> survey =
-                members.reports(new MemberReport.Request(name, Detail.REPLICAS));
-        String id = live(survey).id();
+                connections.reports(new MemberReport.Request(name, Detail.REPLICAS));
+        String id = liveKeyspace(survey).id();
         // Choose a member whose replica knows a leader. The replica that has caused the alarm may
         // have stopped.
         Response<MemberReport> maker =
@@ -254,36 +282,51 @@ final class ChangeCommands {
                                 ToolFailure.error(
                                         "no replica has a leader; see plinth ctl keyspace status "
                                                 + name));
-        announcements.print(
+        messages.print(
                 "Keyspace " + name + " has no alarm now.",
-                new ChangeSubmitter(run, members, maker).make(change(Action.DISARM, id, null, 0)),
+                new ChangeSubmitter(invocation, connections, maker)
+                        .make(
+                                changeRequest(
+                                        Action.DISARM,
+                                        id,
+                                        /* settings= */ null,
+                                        /* keepMillis= */ 0)),
                 survey.members(),
-                false);
+                /* showsAccess= */ false);
     }
 
     void repair() throws CommandFailure, ToolFailure, CallFailure, RefusedException {
-        requireKeyspace();
+        rejectMainStore();
         Survey<MemberReport> survey =
-                members.reports(new MemberReport.Request(name, Detail.REPLICAS));
-        String id = live(survey).id();
-        MemberReport.Member member = flags.isGiven("member") ? named(survey) : stopped(survey, id);
-        Response<MemberReport> there = survey.responses().get(member.id());
-        if (there == null) {
+                connections.reports(new MemberReport.Request(name, Detail.REPLICAS));
+        String id = liveKeyspace(survey).id();
+        MemberReport.Member member =
+                flags.isGiven("member")
+                        ? memberNamedByFlag(survey)
+                        : memberWithStoppedReplica(survey, id);
+        Response<MemberReport> memberResponse = survey.responses().get(member.id());
+        if (memberResponse == null) {
             throw CallFailure.local(
                     "cannot reach member "
                             + MemberConnections.name(member)
                             + ": "
                             + survey.failures().get(member.id()));
         }
-        announcements.print(
+        messages.print(
                 "Member %s replaces its replica. Follow that with plinth ctl keyspace status %s"
                         .formatted(MemberConnections.name(member), name),
-                new ChangeSubmitter(run, members, there).make(change(Action.REPAIR, id, null, 0)),
+                new ChangeSubmitter(invocation, connections, memberResponse)
+                        .make(
+                                changeRequest(
+                                        Action.REPAIR,
+                                        id,
+                                        /* settings= */ null,
+                                        /* keepMillis= */ 0)),
                 survey.members(),
-                false);
+                /* showsAccess= */ false);
     }
 
-    private MemberReport.Member named(Survey<MemberReport> survey) throws ToolFailure {
+    private MemberReport.Member memberNamedByFlag(Survey<MemberReport> survey) throws ToolFailure {
         String typed = flags.text("member");
         List<MemberReport.Member> found =
                 survey.members().stream()
@@ -301,7 +344,8 @@ final class ChangeCommands {
     }
 
     /** Returns the member whose replica has stopped. Throws unless there is exactly one. */
-    private MemberReport.Member stopped(Survey<MemberReport> survey, String id) throws ToolFailure {
+    private MemberReport.Member memberWithStoppedReplica(Survey<MemberReport> survey, String id)
+            throws ToolFailure {
         List<MemberReport.Member> stopped =
                 survey.members().stream()
                         .filter(member ->
@@ -320,15 +364,16 @@ final class ChangeCommands {
     }
 
     void restore() throws CommandFailure, ToolFailure, CallFailure, RefusedException, IOException {
-        long keep = input.keepMillis();
-        long bump = input.bump(1);
-        requireKeyspace();
-        try (PreparedSnapshot snapshot = snapshot()) {
-            Response<MemberReport> first = first();
-            String id = Lookup.live(first.document().keyspaces(), name, "").id();
-            run.confirm("This replaces all keys, leases and users of keyspace " + name + ".");
+        long keepMillis = input.keepMillis();
+        long bump = input.revisionBump(/* min= */ 1);
+        rejectMainStore();
+        try (PreparedSnapshot snapshot = prepareSnapshot()) {
+            Response<MemberReport> maker = chooseMaker();
+            String id = Lookup.live(maker.document().keyspaces(), name, /* id= */ "").id();
+            invocation.confirm(
+                    "This replaces all keys, leases and users of keyspace " + name + ".");
             Survey<MemberReport> survey =
-                    members.reports(new MemberReport.Request(name, Detail.REPLICAS));
+                    connections.reports(new MemberReport.Request(name, Detail.REPLICAS));
             long revision =
                     survey.responses().values().stream()
                             .flatMap(response -> replicas(response, id))
@@ -336,36 +381,39 @@ final class ChangeCommands {
                             .max()
                             .orElse(0);
             if (revision == 0) {
-                run.warn(
+                invocation.warn(
                         "no replica tells the keyspace's revision. If its clients have seen a higher one"
                                 + " than the new one, restore again with a larger --bump-revision");
             }
-            FreshBackup backup = new FreshBackup(run, members);
-            if (flags.isGiven("to-time") && !backup.request(survey, id)) {
+            FreshBackup backup = new FreshBackup(invocation, connections);
+            // Bring the backup up to date if the restore may need its end. If that fails for
+            // --to-time, a time after the backup's end must be refused.
+            if (flags.isGiven("to-time") && !backup.backUpNow(survey, id)) {
                 snapshot.distrustEndOfBackup();
             } else if (snapshot.isNewestOfBackup()) {
                 backup.awaitFirstCopy(survey, id);
             }
             Outcome outcome =
-                    new ChangeSubmitter(run, members, first)
+                    new ChangeSubmitter(invocation, connections, maker)
                             .make(
-                                    change(Action.RESTORE, id, null, keep),
+                                    changeRequest(
+                                            Action.RESTORE, id, /* settings= */ null, keepMillis),
                                     snapshot.build(name, id, revision, bump),
                                     snapshot.revision());
-            announcements.print(
+            messages.print(
                     "Restored keyspace %s. It goes on at revision %s, and all earlier ones count as compacted."
                             .formatted(name, snapshot.revision()),
-                    keep > 0 ? outcome : withoutFormer(outcome),
-                    first.document().members(),
-                    false);
+                    keepMillis > 0 ? outcome : withoutFormer(outcome),
+                    maker.document().members(),
+                    /* showsAccess= */ false);
         }
     }
 
-    private KeyspaceEntry live(Survey<MemberReport> survey) throws RefusedException {
+    private KeyspaceEntry liveKeyspace(Survey<MemberReport> survey) throws RefusedException {
         MemberReport best =
-                MemberConnections.best(
+                MemberConnections.preferConfirmed(
                         survey.responses().values().stream().map(Response::document).toList());
-        return Lookup.live(best.keyspaces(), name, "");
+        return Lookup.live(best.keyspaces(), name, /* id= */ "");
     }
 
     private static Stream<ReplicaReport> replicas(
@@ -376,25 +424,26 @@ final class ChangeCommands {
                         .filter(replica -> replica.keyspaceId().equals(id));
     }
 
-    private void requireKeyspace() throws CommandFailure {
+    private void rejectMainStore() throws CommandFailure {
         if (name.equals(Catalog.MAIN)) {
             throw new CommandFailure("main is the cluster's own store, not a keyspace");
         }
     }
 
     /**
-     * Asks the endpoints for the catalog, and returns the report of the member that will make the
-     * change.
+     * Asks the endpoints for the catalog, which is the list of keyspaces, and returns the report of
+     * the member that will make the change.
      */
-    private Response<MemberReport> first() throws CallFailure {
-        return members.first(new MemberReport.Request(name, Detail.CATALOG));
+    private Response<MemberReport> chooseMaker() throws CallFailure {
+        return connections.preferredReport(new MemberReport.Request(name, Detail.CATALOG));
     }
 
-    private PreparedSnapshot snapshot() throws ToolFailure {
-        return new PreparedSnapshot(flags, run.console(), run.environment(), run.directory());
+    private PreparedSnapshot prepareSnapshot() throws ToolFailure {
+        return new PreparedSnapshot(
+                flags, invocation.console(), invocation.environment(), invocation.directory());
     }
 
-    private ChangeRequest change(
+    private ChangeRequest changeRequest(
             Action action, String id, ChangeRequest.@Nullable Settings settings, long keepMillis) {
         return new ChangeRequest(
                 action,
@@ -402,8 +451,8 @@ final class ChangeCommands {
                 id,
                 settings,
                 keepMillis,
-                null,
-                members.ownServerNames(),
+                /* content= */ null,
+                connections.ownServerNames(),
                 flags.command().takes("force") && flags.isOn("force"));
     }
 }

@@ -24,8 +24,8 @@ record ChangeMessages(Console console, Layout layout) {
      *
      * @param keyspace the keyspace after the change
      * @param endpoints the URLs at which clients reach it
-     * @param addedToMain the caller's names, which the main store has got so that it still admits
-     *     the caller
+     * @param addedToMain the caller's server and client names, which were added to those of the
+     *     main store so that it still admits the caller
      * @param former the keyspace that a deletion or a restore has ended
      * @param formerFiles where the member keeps the files of {@code former}
      * @param isStarting whether the keyspace does not serve yet
@@ -50,6 +50,7 @@ record ChangeMessages(Console console, Layout layout) {
             Outcome outcome,
             List<MemberReport.Member> members,
             boolean showsAccess) {
+        // A deletion has only a former keyspace. A restore has both the new and the former one.
         KeyspaceEntry keyspace = outcome.keyspace();
         KeyspaceEntry former = outcome.former();
         List<String> endpoints =
@@ -80,7 +81,7 @@ record ChangeMessages(Console console, Layout layout) {
                     "Its ID is %s, and its quota %s."
                             .formatted(
                                     keyspace.id(), Amounts.bytes((double) keyspace.quotaBytes())));
-            lines.addAll(access(keyspace.address(), endpoints));
+            lines.addAll(connectionAdvice(keyspace.address(), endpoints));
         }
         if (!added.equals(Address.NONE)) {
             lines.add("To keep you in, the main store now also has " + names(added) + ".");
@@ -91,7 +92,9 @@ record ChangeMessages(Console console, Layout layout) {
         }
         lines.addAll(outcome.gains());
         if (former != null && former.isOrphan()) {
-            // It has never run in this cluster, so undelete would refuse it.
+            // An orphan is only a record from a snapshot of the main store. It has never run in
+            // this
+            // cluster, so undelete would refuse it.
             lines.add(
                     "A member that has files of it from before the main store's restore keeps them until %s, in %s."
                             .formatted(former.keptUntil(), outcome.formerFiles()));
@@ -125,7 +128,7 @@ record ChangeMessages(Console console, Layout layout) {
         outcome.gains().stream().map(Layout::safe).forEach(out);
     }
 
-    private static List<String> access(Address address, List<String> endpoints) {
+    private static List<String> connectionAdvice(Address address, List<String> endpoints) {
         List<String> lines = new ArrayList<>();
         lines.add("Clients connect with --endpoints=" + String.join(",", endpoints));
         if (address.port() == 0 && !address.serverNames().isEmpty()) {
@@ -145,7 +148,8 @@ record ChangeMessages(Console console, Layout layout) {
 
     /**
      * Returns the URLs at which clients reach a keyspace. Server names and client names need TLS,
-     * so plain URLs count only for a keyspace with a port and without client names.
+     * so plain URLs count only for a keyspace with a port and without client names. A URL gets the
+     * keyspace's own port if it has one, and otherwise its first server name, if any, as the host.
      */
     private static List<String> endpoints(Address address, List<MemberReport.Member> members) {
         Stream<Endpoint> urls =
@@ -154,7 +158,7 @@ record ChangeMessages(Console console, Layout layout) {
                         .map(Endpoint::of)
                         .filter(url -> !url.isUnix())
                         .filter(url ->
-                                url.encrypts(false)
+                                url.encrypts(/* hasTls= */ false)
                                         || (address.port() != 0
                                                 && address.clientNames().isEmpty()));
         return urls.map(

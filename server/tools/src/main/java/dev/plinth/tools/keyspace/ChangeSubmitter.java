@@ -24,12 +24,14 @@ import java.util.concurrent.TimeUnit;
  * @param maker the report and the endpoint of the member that makes the change
  */
 record ChangeSubmitter(
-        Invocation run, MemberConnections members, MemberConnections.Response<MemberReport> maker) {
+        Invocation invocation,
+        MemberConnections connections,
+        MemberConnections.Response<MemberReport> maker) {
     /**
      * Extra time beyond {@code --command-timeout}. A member needs it to report that the cluster has
      * not committed the change.
      */
-    private static final long PATIENCE_MILLIS = 10_000;
+    private static final long EXTRA_WAIT_MILLIS = 10_000;
 
     /**
      * Asks all members whether the change would work, because each has its own ports, certificate,
@@ -39,7 +41,7 @@ record ChangeSubmitter(
     void check(ChangeRequest change) throws CallFailure {
         List<MemberReport.Member> all = maker.document().members();
         MemberConnections.Survey<Outcome> survey =
-                members.askAll(
+                connections.askAll(
                         KeyspaceCalls.CHECK, change, Outcome.class, Outcome::member, _ -> all);
         if (!survey.refusals().isEmpty()) {
             throw CallFailure.local(survey.refusals().getFirst());
@@ -52,17 +54,23 @@ record ChangeSubmitter(
             if (!change.force()) {
                 throw CallFailure.local(access.complaint());
             }
+            // A creation from a snapshot is checked a second time, with the snapshot as its
+            // content.
+            // Here and below, warn only the first time.
             if (change.content() == null) {
-                run.warn("this shuts these clients out of the main store:\n" + access.clients());
+                invocation.warn(
+                        "this shuts these clients out of the main store:\n" + access.clients());
             }
         }
         for (MemberReport.Member member : all) {
             String failure = survey.failures().get(member.id());
+            // A member without client URLs has never started, so it has no clients.
             if (failure == null || member.clientUrls().isEmpty()) {
                 continue;
             }
             String text =
                     "cannot ask member " + MemberConnections.name(member) + " (" + failure + ")";
+            // narrows() means that the main store will admit fewer names than before.
             if (access.narrows() && !change.force()) {
                 throw CallFailure.local(
                         text
@@ -70,7 +78,7 @@ record ChangeSubmitter(
                                 + " of it in --endpoints, or repeat this command with --force");
             }
             if (change.content() == null) {
-                run.warn(text + " whether this works there");
+                invocation.warn(text + " whether this works there");
             }
         }
     }
@@ -78,16 +86,17 @@ record ChangeSubmitter(
     /** Asks the chosen member to make the change, and waits for the outcome. */
     Outcome make(ChangeRequest change) throws CallFailure, ToolFailure {
         try {
-            return members.call(
+            return connections.call(
                     maker.endpoint(),
                     KeyspaceCalls.CHANGE,
                     change,
                     Outcome.class,
-                    end(run.flags()));
+                    deadline(invocation.flags()));
         } catch (CallFailure e) {
             if (e.status().getCode() == Status.Code.DEADLINE_EXCEEDED) {
-                throw late(change.keyspace());
+                throw timeoutFailure(change.keyspace());
             }
+            // With NO_QUORUM, the member has certainly not begun the change.
             String reason = String.valueOf(e.status().getDescription());
             if (e.status().getCode() == Status.Code.UNAVAILABLE
                     && !reason.equals(KeyspaceCalls.NO_QUORUM)) {
@@ -108,23 +117,24 @@ record ChangeSubmitter(
     Outcome make(ChangeRequest change, Path snapshot, long revision)
             throws CallFailure, ToolFailure, IOException {
         long bytes = Files.size(snapshot);
-        check(change.with(new ChangeRequest.Content("", bytes, revision)));
-        try (SnapshotTransfer transfer = new SnapshotTransfer(run, members, maker.endpoint())) {
-            String upload = transfer.upload(snapshot, bytes);
-            run.console().error("the snapshot is uploaded; waiting for the members");
-            return make(change.with(new ChangeRequest.Content(upload, bytes, revision)));
+        check(change.with(new ChangeRequest.Content(/* upload= */ "", bytes, revision)));
+        try (SnapshotTransfer transfer =
+                new SnapshotTransfer(invocation, connections, maker.endpoint())) {
+            String uploadId = transfer.upload(snapshot, bytes);
+            invocation.console().error("the snapshot is uploaded; waiting for the members");
+            return make(change.with(new ChangeRequest.Content(uploadId, bytes, revision)));
         }
     }
 
-    /** When to stop waiting for a change. */
-    static Deadline end(ParsedFlags flags) {
+    /** Returns the time at which to stop waiting for a change. */
+    static Deadline deadline(ParsedFlags flags) {
         return flags.command().takes("timeout")
                 ? Deadline.after(flags.nanos("timeout"), TimeUnit.NANOSECONDS)
-                : MemberRequests.deadline(flags, PATIENCE_MILLIS);
+                : MemberRequests.deadline(flags, EXTRA_WAIT_MILLIS);
     }
 
     /** Returns the failure for a change that has not finished in time. */
-    static ToolFailure late(String keyspace) {
+    static ToolFailure timeoutFailure(String keyspace) {
         return ToolFailure.error(
                 "the change has not finished in time, but may still take effect; see plinth ctl keyspace list, and status "
                         + keyspace);

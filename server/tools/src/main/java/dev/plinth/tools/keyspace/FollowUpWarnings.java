@@ -15,20 +15,21 @@ import java.util.List;
  * Prints warnings after a successful change of a keyspace, if the operator still has something to
  * do. None of them makes the command fail.
  */
-record FollowUpWarnings(Invocation run, MemberConnections members) {
+record FollowUpWarnings(Invocation invocation, MemberConnections connections) {
     /**
      * Warns if another keyspace has had the same name, because its clients must be restarted. A
      * client resumes its watch at the revision that it had reached, whichever store responds. It
      * then gets no error, and no events until the new store has reached that revision too.
      *
-     * @param before a report from before the change
+     * @param before a report from before the change, which lists only the keyspaces with this name,
+     *     including deleted ones
      */
     void warnOfEarlierClients(MemberReport before, Outcome outcome) {
         KeyspaceEntry keyspace = outcome.keyspace();
         if (keyspace != null
                 && before.keyspaces().stream()
                         .anyMatch(other -> !other.id().equals(keyspace.id()))) {
-            run.warn(
+            invocation.warn(
                     "another keyspace has had this name. Restart its clients, or their watches and"
                             + " caches miss changes, because this one has other revisions");
         }
@@ -46,18 +47,19 @@ record FollowUpWarnings(Invocation run, MemberConnections members) {
             return;
         }
         try {
-            MemberConnections.Survey<MemberReport> survey = members.reports(request());
+            MemberConnections.Survey<MemberReport> survey = connections.reports(replicasRequest());
             for (MemberReport.Member member : survey.members()) {
                 var response = survey.responses().get(member.id());
                 if (response != null) {
-                    replicas(response.document(), keyspace).stream()
+                    runningReplicas(response.document(), keyspace).stream()
                             .flatMap(replica -> replica.problems().stream())
                             .forEach(problem ->
-                                    run.warn(MemberConnections.name(member) + ": " + problem));
+                                    invocation.warn(
+                                            MemberConnections.name(member) + ": " + problem));
                 }
             }
         } catch (CallFailure e) {
-            run.warn("cannot ask whether the port is open: " + e.text());
+            invocation.warn("cannot ask whether the port is open: " + e.text());
         }
     }
 
@@ -72,28 +74,30 @@ record FollowUpWarnings(Invocation run, MemberConnections members) {
         }
         try {
             MemberReport report =
-                    members.call(endpoint, KeyspaceCalls.REPORT, request(), MemberReport.class);
-            for (ReplicaReport replica : replicas(report, keyspace)) {
+                    connections.call(
+                            endpoint, KeyspaceCalls.REPORT, replicasRequest(), MemberReport.class);
+            for (ReplicaReport replica : runningReplicas(report, keyspace)) {
                 if (replica.sizeBytes() >= keyspace.quotaBytes()) {
-                    run.warn(
+                    invocation.warn(
                             "its database has %s already, so it refuses puts"
                                     .formatted(Amounts.bytes((double) replica.sizeBytes())));
                 } else if (replica.alarms().contains("NOSPACE")) {
-                    run.warn(
+                    invocation.warn(
                             "the alarm NOSPACE stays until you run plinth ctl keyspace disarm "
                                     + keyspace.name());
                 }
             }
         } catch (CallFailure e) {
-            run.warn("cannot ask whether it has room now: " + e.text());
+            invocation.warn("cannot ask whether it has room now: " + e.text());
         }
     }
 
-    private MemberReport.Request request() {
-        return new MemberReport.Request(run.name(), Detail.REPLICAS);
+    private MemberReport.Request replicasRequest() {
+        return new MemberReport.Request(invocation.name(), Detail.REPLICAS);
     }
 
-    private static List<ReplicaReport> replicas(MemberReport report, KeyspaceEntry keyspace) {
+    private static List<ReplicaReport> runningReplicas(
+            MemberReport report, KeyspaceEntry keyspace) {
         return report.replicas().stream()
                 .filter(replica ->
                         replica.isRunning() && replica.keyspaceId().equals(keyspace.id()))

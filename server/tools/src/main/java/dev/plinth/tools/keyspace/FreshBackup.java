@@ -15,10 +15,10 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Brings the continuous backup of a keyspace up to date before {@code keyspace restore} reads it.
- * The backup of an idle keyspace ends with its last change, so it cannot show by itself that no
- * later change is missing.
+ * The backup of an idle keyspace ends with its last change, so the backup alone cannot show whether
+ * later changes are missing.
  */
-record FreshBackup(Invocation run, MemberConnections members) {
+record FreshBackup(Invocation invocation, MemberConnections connections) {
     private static final long WAIT_SECONDS = 10;
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -26,34 +26,37 @@ record FreshBackup(Invocation run, MemberConnections members) {
      * Asks the keyspace's leader to back up now, and waits for that. A failure is only a warning,
      * because the keyspace may be broken while its backup is good enough.
      *
-     * @return false if the keyspace runs, but its backup has failed to reach the present
+     * @return false if the keyspace has a leader, but the request has failed or taken too long
      */
-    boolean request(MemberConnections.Survey<MemberReport> survey, String id) {
-        return request(survey, id, /* isOnlyIfNew= */ false);
+    boolean backUpNow(MemberConnections.Survey<MemberReport> survey, String keyspaceId) {
+        return backUpNow(survey, keyspaceId, /* isOnlyForFirstCopy= */ false);
     }
 
     /**
      * Waits for the first full copy of a keyspace that has none yet. After a keyspace was restored,
      * its newest state cannot be restored until that copy is stored.
      */
-    void awaitFirstCopy(MemberConnections.Survey<MemberReport> survey, String id) {
-        var _ = request(survey, id, /* isOnlyIfNew= */ true);
+    void awaitFirstCopy(MemberConnections.Survey<MemberReport> survey, String keyspaceId) {
+        var _ = backUpNow(survey, keyspaceId, /* isOnlyForFirstCopy= */ true);
     }
 
-    private boolean request(
-            MemberConnections.Survey<MemberReport> survey, String id, boolean isOnlyIfNew) {
+    private boolean backUpNow(
+            MemberConnections.Survey<MemberReport> survey,
+            String keyspaceId,
+            boolean isOnlyForFirstCopy) {
         for (MemberConnections.Response<MemberReport> response : survey.responses().values()) {
             if (response.document().replicas().stream()
                     .anyMatch(replica ->
-                            replica.keyspaceId().equals(id)
+                            replica.keyspaceId().equals(keyspaceId)
                                     && replica.role() == ReplicaReport.Role.LEADER)) {
                 try {
-                    if (!isOnlyIfNew || isNew(response.endpoint())) {
-                        await(response.endpoint());
+                    if (!isOnlyForFirstCopy || lacksFirstCopy(response.endpoint())) {
+                        requestAndAwaitBackup(response.endpoint());
                     }
                     return true;
                 } catch (CallFailure e) {
-                    run.warn("cannot back up its present state first: " + Layout.safe(e.text()));
+                    invocation.warn(
+                            "cannot back up its present state first: " + Layout.safe(e.text()));
                     return false;
                 }
             }
@@ -61,32 +64,35 @@ record FreshBackup(Invocation run, MemberConnections members) {
         return true;
     }
 
-    private boolean isNew(String leader) throws CallFailure {
-        BackupStatus status = ask(leader, InsightCalls.BACKUP_STATUS).status();
+    /** Whether the backup works, but has no full copy of the database yet. */
+    private boolean lacksFirstCopy(String leaderEndpoint) throws CallFailure {
+        BackupStatus status = ask(leaderEndpoint, InsightCalls.BACKUP_STATUS).status();
         return status != null && status.copyTime().isEmpty() && status.problems().isEmpty();
     }
 
-    private void await(String leader) throws CallFailure {
+    private void requestAndAwaitBackup(String leaderEndpoint) throws CallFailure {
         Deadline end = Deadline.after(WAIT_SECONDS, TimeUnit.SECONDS);
-        long index = ask(leader, InsightCalls.BACKUP_NOW).awaitedIndex();
+        // The backup must reach this log index. It is 0 if the member makes no backup.
+        long index = ask(leaderEndpoint, InsightCalls.BACKUP_NOW).awaitedIndex();
         while (index > 0) {
-            BackupStatus status = ask(leader, InsightCalls.BACKUP_STATUS).status();
+            BackupStatus status = ask(leaderEndpoint, InsightCalls.BACKUP_STATUS).status();
             if (status == null || status.checkedIndex() >= index) {
                 return;
             }
             if (end.isExpired() || Thread.currentThread().isInterrupted()) {
-                throw CallFailure.local("see plinth ctl backup status --keyspace " + run.name());
+                throw CallFailure.local(
+                        "see plinth ctl backup status --keyspace " + invocation.name());
             }
             EtcdClient.pause(POLL_NANOS);
         }
     }
 
     private BackupReport ask(String endpoint, MethodDescriptor<?, ?> method) throws CallFailure {
-        return members.call(
+        return connections.call(
                 endpoint,
                 KeyspaceCalls.FORWARD,
                 new KeyspaceCalls.Forwarded(
-                        run.name(), String.valueOf(method.getBareMethodName()), "{}"),
+                        invocation.name(), String.valueOf(method.getBareMethodName()), "{}"),
                 BackupReport.class);
     }
 }

@@ -22,9 +22,18 @@ import java.util.regex.Pattern;
  * people write. The methods throw a failure that names the flag if its value is invalid.
  */
 record Input(ParsedFlags flags) {
+    /**
+     * Matches a size. Its groups are the number, the letter of the unit, and the "i" of a binary
+     * unit.
+     */
     private static final Pattern SIZE =
             Pattern.compile("(?i)(\\d{1,19}(?:\\.\\d{1,9})?)\\h*(?:([kmgt])(i)?)?b?");
+
+    /**
+     * Matches a duration that begins with days, such as {@code 7d12h}. Go's durations have no days.
+     */
     private static final Pattern DAYS = Pattern.compile("(\\d{1,5})d(\\d.*)?");
+
     private static final long QUOTA_BYTES_MIN = 1_000_000;
     private static final long BUMP_MAX = Long.MAX_VALUE / 1024;
     private static final int PORT_MAX = 65_535;
@@ -75,7 +84,8 @@ record Input(ParsedFlags flags) {
         return TimeUnit.NANOSECONDS.toMillis(GoDuration.parseNanos(duration));
     }
 
-    long bump(long min) throws CommandFailure {
+    /** Returns {@code --bump-revision}, by which a snapshot's revision is raised. */
+    long revisionBump(long min) throws CommandFailure {
         long bump = flags.number("bump-revision");
         if (bump < min || bump > BUMP_MAX) {
             throw invalid("bump-revision", "expected " + min + " to " + BUMP_MAX);
@@ -96,14 +106,17 @@ record Input(ParsedFlags flags) {
     }
 
     /** Returns an address with the changes that the flags make to its port and its names. */
-    Address address(Address before) throws CommandFailure {
+    Address editedAddress(Address before) throws CommandFailure {
         return new Address(
-                flags.isGiven("port") ? flags.count("port", 0, PORT_MAX) : before.port(),
-                edited("server-name", before.serverNames()),
-                edited("client-name", before.clientNames()));
+                flags.isGiven("port") ? flags.count("port", /* min= */ 0, PORT_MAX) : before.port(),
+                editedNames("server-name", before.serverNames()),
+                editedNames("client-name", before.clientNames()));
     }
 
-    /** What {@code --admit} and {@code --older-members} ask for. */
+    /**
+     * Returns the changes of the access policy that {@code --admit} and {@code --older-members} ask
+     * for.
+     */
     List<Decision> decisions() throws CommandFailure {
         List<Decision> decisions = new ArrayList<>();
         if (flags.isGiven("admit")) {
@@ -126,14 +139,14 @@ record Input(ParsedFlags flags) {
     }
 
     /**
-     * Like {@link #address}, but also applies {@code --admit} to a keyspace. A keyspace admits all
-     * clients if it has no client names, so {@code --admit all} removes them.
+     * Works like {@link #editedAddress}, but also applies {@code --admit} to a keyspace. A keyspace
+     * admits all clients if it has no client names, so {@code --admit all} removes them.
      */
-    Address ofKeyspace(Address before) throws CommandFailure {
+    Address editedKeyspaceAddress(Address before) throws CommandFailure {
         if (flags.isGiven("older-members")) {
             throw invalid("older-members", "it concerns the whole cluster, so update main");
         }
-        Address after = address(before);
+        Address after = editedAddress(before);
         if (decisions().contains(Decision.ADMIT_LISTED) && after.clientNames().isEmpty()) {
             throw invalid("admit", "the keyspace needs a --client-name");
         }
@@ -147,7 +160,7 @@ record Input(ParsedFlags flags) {
     }
 
     /** Applies the three flags that replace, add and remove the names of one kind. */
-    private List<String> edited(String flag, List<String> before) throws CommandFailure {
+    private List<String> editedNames(String flag, List<String> before) throws CommandFailure {
         Set<String> names = new LinkedHashSet<>(flags.isGiven(flag) ? names(flag) : before);
         names.addAll(names("add-" + flag));
         for (String name : names("remove-" + flag)) {
@@ -158,6 +171,7 @@ record Input(ParsedFlags flags) {
         return List.copyOf(names);
     }
 
+    /** Returns the checked values of a flag for client names or for server names. */
     private List<String> names(String flag) throws CommandFailure {
         List<String> names = new ArrayList<>();
         for (String typed : flags.isGiven(flag) ? flags.texts(flag) : List.<String>of()) {
@@ -179,6 +193,7 @@ record Input(ParsedFlags flags) {
         return names;
     }
 
+    /** Normalizes a host name: lower case, without a final dot. */
     static String serverName(String host) {
         return host.toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
     }

@@ -16,10 +16,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * One run of {@code plinth ctl keyspace}: its flags and its surroundings. {@link #run} passes it on
- * to the class of the subcommand.
+ * One run of {@code plinth ctl keyspace}: its flags, console, client settings and environment.
+ * {@link #run} passes this record on to the class of the subcommand.
  *
- * @param directory base of relative paths
+ * @param directory the directory against which relative paths are resolved
  * @param name the keyspace that the command is about; empty if there is none
  */
 public record Invocation(
@@ -30,7 +30,9 @@ public record Invocation(
         Path directory,
         String name) {
 
-    /** For a command whose first argument, if it has one, names a keyspace. */
+    /**
+     * Creates the invocation of a command whose first argument, if it has one, names a keyspace.
+     */
     public Invocation(
             ParsedFlags flags,
             Console console,
@@ -55,19 +57,19 @@ public record Invocation(
             throw new CommandFailure("the name of the keyspace is empty");
         }
         try (MemberConnections members = new MemberConnections(flags, settings)) {
-            ChangeCommands editor =
+            ChangeCommands changes =
                     new ChangeCommands(this, members, new ChangeMessages(console, layout));
             switch (flags.command().name()) {
                 case "list" -> new Overview(this, members, layout).list();
                 case "status" -> new Overview(this, members, layout).status();
                 case "snapshot" -> new SnapshotSaver(this, members, layout).save();
-                case "create" -> editor.create();
-                case "update" -> editor.update();
-                case "delete" -> editor.delete();
-                case "undelete" -> editor.undelete();
-                case "disarm" -> editor.disarm();
-                case "repair" -> editor.repair();
-                default -> editor.restore();
+                case "create" -> changes.create();
+                case "update" -> changes.update();
+                case "delete" -> changes.delete();
+                case "undelete" -> changes.undelete();
+                case "disarm" -> changes.disarm();
+                case "repair" -> changes.repair();
+                default -> changes.restore();
             }
         } catch (CallFailure | RefusedException | IOException e) {
             throw ToolFailure.error(safeLines(String.valueOf(e.getMessage())));
@@ -82,7 +84,7 @@ public record Invocation(
     }
 
     /** Returns a copy for another keyspace, for commands that work through all of them. */
-    Invocation about(String keyspace) {
+    Invocation forKeyspace(String keyspace) {
         return new Invocation(flags, console, settings, environment, directory, keyspace);
     }
 

@@ -42,9 +42,10 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
      * Where a keyspace's backup is made.
      *
      * @param endpoint the endpoint of the member that leads the keyspace; null if none was found
-     * @param absence the problem to report if the endpoint is null
+     * @param problemIfAbsent the problem to report if the endpoint is null
      */
-    private record Leader(KeyspaceEntry keyspace, @Nullable String endpoint, String absence) {
+    private record Leader(
+            KeyspaceEntry keyspace, @Nullable String endpoint, String problemIfAbsent) {
         String name() {
             return keyspace.name();
         }
@@ -52,48 +53,61 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
 
     /** How far a request to back up now has come. */
     private enum Stage {
+        /** The leader is working on the backup. */
         WAITING,
         /** The leader has to be found again. */
         LOST,
-        /** It has succeeded, or waiting cannot help. */
+        /** The backup has succeeded, or waiting cannot help. */
         ENDED
     }
 
+    /** What the latest poll of one keyspace's leader has shown. */
     private record Step(OfKeyspace result, Stage stage) {
         static Step failed(Leader leader, String problem, Stage stage) {
-            return new Step(new OfKeyspace(leader.name(), null, List.of(problem)), stage);
+            return new Step(
+                    new OfKeyspace(leader.name(), /* status= */ null, List.of(problem)), stage);
         }
     }
 
     @Override
     public List<OfKeyspace> status() throws CallFailure {
-        try (MemberConnections members = new MemberConnections(flags, settings)) {
-            return inBatches(leaders(members), leader -> look(members, leader).result());
+        try (MemberConnections connections = new MemberConnections(flags, settings)) {
+            return inBatches(
+                    leaders(connections), leader -> askStatus(connections, leader).result());
         }
     }
 
     @Override
     public List<OfKeyspace> now(boolean isFull, Deadline end, Consumer<String> waiting)
             throws CallFailure {
-        Map<String, Step> steps = new TreeMap<>();
-        Map<Leader, Long> awaited = new ConcurrentHashMap<>();
-        try (MemberConnections members = new MemberConnections(flags, settings)) {
-            List<Leader> open = leaders(members);
+        Map<String, Step> latestSteps = new TreeMap<>();
+        Map<Leader, Long> awaitedIndexes = new ConcurrentHashMap<>();
+        try (MemberConnections connections = new MemberConnections(flags, settings)) {
+            List<Leader> pending = leaders(connections);
             while (true) {
                 List<Step> round =
-                        inBatches(open, leader -> hurry(members, leader, isFull, awaited));
-                round.forEach(step -> steps.put(step.result().name(), step));
+                        inBatches(
+                                pending,
+                                leader ->
+                                        advanceBackup(connections, leader, isFull, awaitedIndexes));
+                round.forEach(step -> latestSteps.put(step.result().name(), step));
                 if (round.stream().anyMatch(step -> step.stage() == Stage.LOST)
                         && !end.isExpired()) {
-                    open = leaders(members);
+                    pending = leaders(connections);
                     // A keyspace that was deleted meanwhile needs no backup, and a new one has no
-                    // earlier writes.
-                    steps.keySet().retainAll(open.stream().map(Leader::name).toList());
+                    // writes from before this command.
+                    latestSteps.keySet().retainAll(pending.stream().map(Leader::name).toList());
                 }
-                open = open.stream().filter(leader -> isOpen(steps.get(leader.name()))).toList();
-                if (open.isEmpty() || end.isExpired() || Thread.currentThread().isInterrupted()) {
-                    return steps.values().stream().map(KeyspaceBackups::outcome).toList();
+                pending =
+                        pending.stream()
+                                .filter(leader -> isPending(latestSteps.get(leader.name())))
+                                .toList();
+                if (pending.isEmpty()
+                        || end.isExpired()
+                        || Thread.currentThread().isInterrupted()) {
+                    return latestSteps.values().stream().map(KeyspaceBackups::finalResult).toList();
                 }
+                // Report only the first problem of this round as the reason for waiting.
                 round.stream()
                         .map(Step::result)
                         .filter(each -> !each.problems().isEmpty())
@@ -109,11 +123,11 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
         }
     }
 
-    private static boolean isOpen(@Nullable Step step) {
+    private static boolean isPending(@Nullable Step step) {
         return step != null && step.stage() != Stage.ENDED;
     }
 
-    private static OfKeyspace outcome(Step step) {
+    private static OfKeyspace finalResult(Step step) {
         OfKeyspace result = step.result();
         return step.stage() == Stage.ENDED || !result.problems().isEmpty()
                 ? result
@@ -126,17 +140,21 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
     /**
      * Asks a leader to back up now, unless it was asked before, and checks how far it is.
      *
-     * @param awaited for each leader that was asked, the log index that its backup has to reach
+     * @param awaitedIndexes for each leader that was asked, the log index that its backup has to
+     *     reach; 0 if it has to be asked again. This method updates the map
      */
-    private static Step hurry(
-            MemberConnections members, Leader leader, boolean isFull, Map<Leader, Long> awaited) {
+    private static Step advanceBackup(
+            MemberConnections connections,
+            Leader leader,
+            boolean isFull,
+            Map<Leader, Long> awaitedIndexes) {
         String endpoint = leader.endpoint();
-        long index = awaited.getOrDefault(leader, 0L);
+        long index = awaitedIndexes.getOrDefault(leader, 0L);
         if (endpoint != null && index == 0) {
             try {
                 index =
                         ask(
-                                        members,
+                                        connections,
                                         endpoint,
                                         leader,
                                         InsightCalls.BACKUP_NOW,
@@ -146,10 +164,11 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                 return Step.failed(leader, e.text(), Stage.LOST);
             }
         }
-        Step step = look(members, leader);
+        Step step = askStatus(connections, leader);
         BackupStatus status = step.result().status();
-        // After a change of the leader or a restart, the request is forgotten.
-        awaited.put(leader, status == null ? 0 : index);
+        // Without a status, the leader may have changed or restarted, and so have lost the request.
+        // Ask again in the next round.
+        awaitedIndexes.put(leader, status == null ? 0 : index);
         if (status == null || index == 0) {
             return step;
         }
@@ -160,17 +179,20 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
     }
 
     /** Asks a leader for the status of its backup. */
-    private static Step look(MemberConnections members, Leader leader) {
+    private static Step askStatus(MemberConnections connections, Leader leader) {
         String endpoint = leader.endpoint();
         if (endpoint == null) {
+            // A missing keyspace was not restored with the main store, so no leader will appear.
             return Step.failed(
                     leader,
-                    leader.absence(),
+                    leader.problemIfAbsent(),
                     leader.keyspace().isMissing() ? Stage.ENDED : Stage.LOST);
         }
         BackupStatus status;
         try {
-            status = ask(members, endpoint, leader, InsightCalls.BACKUP_STATUS, Map.of()).status();
+            status =
+                    ask(connections, endpoint, leader, InsightCalls.BACKUP_STATUS, Map.of())
+                            .status();
         } catch (CallFailure e) {
             return Step.failed(leader, e.text(), Stage.LOST);
         }
@@ -191,13 +213,13 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
     }
 
     private static BackupReport ask(
-            MemberConnections members,
+            MemberConnections connections,
             String endpoint,
             Leader leader,
             MethodDescriptor<?, ?> method,
             Object request)
             throws CallFailure {
-        return members.call(
+        return connections.call(
                 endpoint,
                 KeyspaceCalls.FORWARD,
                 new KeyspaceCalls.Forwarded(
@@ -211,22 +233,24 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
      * Finds the leader of each active keyspace. A keyspace that is still being created is left out,
      * because it has had no writes.
      */
-    private static List<Leader> leaders(MemberConnections members) throws CallFailure {
+    private static List<Leader> leaders(MemberConnections connections) throws CallFailure {
         MemberConnections.Survey<MemberReport> survey =
-                members.reports(new MemberReport.Request("", MemberReport.Detail.REPLICAS));
+                connections.reports(
+                        new MemberReport.Request(/* keyspace= */ "", MemberReport.Detail.REPLICAS));
         Map<String, String> endpoints = new HashMap<>();
-        Map<String, String> silences = new HashMap<>();
+        Map<String, String> unreachableLeaders = new HashMap<>();
         for (MemberConnections.Response<MemberReport> response : survey.responses().values()) {
             for (ReplicaReport replica : response.document().replicas()) {
                 String failure = survey.failures().get(replica.leader());
                 if (replica.role() == ReplicaReport.Role.LEADER) {
                     endpoints.put(replica.keyspaceId(), response.endpoint());
                 } else if (failure != null) {
-                    silences.put(replica.keyspaceId(), "its leader could not be asked: " + failure);
+                    unreachableLeaders.put(
+                            replica.keyspaceId(), "its leader could not be asked: " + failure);
                 }
             }
         }
-        return MemberConnections.best(
+        return MemberConnections.preferConfirmed(
                         survey.responses().values().stream()
                                 .map(MemberConnections.Response::document)
                                 .toList())
@@ -239,7 +263,8 @@ public record KeyspaceBackups(ParsedFlags flags, ClientSettings settings)
                                 endpoints.get(entry.id()),
                                 entry.isMissing()
                                         ? "it is missing since the main store was restored"
-                                        : silences.getOrDefault(entry.id(), "it has no leader")))
+                                        : unreachableLeaders.getOrDefault(
+                                                entry.id(), "it has no leader")))
                 .toList();
     }
 

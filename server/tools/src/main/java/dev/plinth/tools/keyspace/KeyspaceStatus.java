@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * The health of one keyspace and the state of its replica on each member, as {@code plinth ctl
  * keyspace status} shows them.
  *
- * @param problems why it is not healthy
+ * @param problems the reasons why the keyspace is not healthy
  */
 record KeyspaceStatus(
         KeyspaceEntry keyspace, Health health, List<String> problems, List<OnMember> members) {
@@ -26,9 +26,10 @@ record KeyspaceStatus(
         HEALTHY,
         /** At least one member has just completed a linearizable read, but there are problems. */
         DEGRADED,
+        /** No member has completed a linearizable read. */
         UNAVAILABLE,
         CREATING,
-        /** The main store was restored without it. */
+        /** The main store was restored from a snapshot, but this keyspace was not. */
         MISSING
     }
 
@@ -66,6 +67,7 @@ record KeyspaceStatus(
                 problems(replica, member).forEach(problem -> problems.add(name + ": " + problem));
             }
         }
+        // A replica "is proved" if it has just completed a linearizable read.
         Health health =
                 keyspace.isMissing()
                         ? Health.MISSING

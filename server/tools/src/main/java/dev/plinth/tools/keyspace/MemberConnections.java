@@ -30,9 +30,9 @@ final class MemberConnections implements AutoCloseable {
     record Response<T>(String endpoint, T document) {}
 
     /**
-     * What all members have responded.
+     * The result of asking all members.
      *
-     * @param responses by the members' IDs
+     * @param responses the responses, by the members' IDs
      * @param failures for each member without a response, the reason, by its ID
      * @param refusals the errors of members that have received the request and refused it
      */
@@ -42,6 +42,7 @@ final class MemberConnections implements AutoCloseable {
             Map<String, String> failures,
             List<String> refusals) {}
 
+    /** The result of calling one endpoint: either a document or a failure. */
     private record Attempt<T>(
             String endpoint, @Nullable T document, @Nullable CallFailure failure) {}
 
@@ -100,11 +101,11 @@ final class MemberConnections implements AutoCloseable {
     }
 
     /**
-     * Asks the endpoints in order, and returns the report of the first voter whose catalog a quorum
-     * has confirmed. Without one, it returns another report, preferably a confirmed one. Throws if
-     * no endpoint responds.
+     * Asks the endpoints in order, and returns the report of the first voter whose catalog (its
+     * list of keyspaces) a quorum has confirmed. Without such a voter, it returns another report,
+     * preferably a confirmed one. Throws if no endpoint responds.
      */
-    Response<MemberReport> first(MemberReport.Request request) throws CallFailure {
+    Response<MemberReport> preferredReport(MemberReport.Request request) throws CallFailure {
         Response<MemberReport> best = null;
         CallFailure failure = CallFailure.local("--endpoints is empty");
         for (String endpoint : settings.endpoints()) {
@@ -130,18 +131,18 @@ final class MemberConnections implements AutoCloseable {
         return best;
     }
 
-    /** The reports of all members. Fails if there is none. */
+    /** Asks all members for their reports. Throws if no endpoint responds. */
     Survey<MemberReport> reports(MemberReport.Request request) throws CallFailure {
         return askAll(
                 KeyspaceCalls.REPORT,
                 request,
                 MemberReport.class,
                 MemberReport::member,
-                reports -> best(reports).members());
+                reports -> preferConfirmed(reports).members());
     }
 
     /** Returns a report whose catalog a quorum has confirmed, or else the first one. */
-    static MemberReport best(List<MemberReport> reports) {
+    static MemberReport preferConfirmed(List<MemberReport> reports) {
         return reports.stream()
                 .filter(MemberReport::isCurrent)
                 .findFirst()
@@ -154,14 +155,14 @@ final class MemberConnections implements AutoCloseable {
      * responds.
      *
      * @param memberOf the ID of the member that has sent a response
-     * @param cluster finds the members, given the responses of the endpoints
+     * @param findMembers finds the members, given the responses of the endpoints
      */
     <T> Survey<T> askAll(
             MethodDescriptor<StringValue, StringValue> method,
             Object request,
             Class<T> type,
             Function<T, String> memberOf,
-            Function<List<T>, List<MemberReport.Member>> cluster)
+            Function<List<T>, List<MemberReport.Member>> findMembers)
             throws CallFailure {
         Map<String, Attempt<T>> attempts = new LinkedHashMap<>();
         Map<String, Response<T>> responses = new LinkedHashMap<>();
@@ -184,14 +185,16 @@ final class MemberConnections implements AutoCloseable {
             }
             if (members.isEmpty()) {
                 members =
-                        cluster.apply(responses.values().stream().map(Response::document).toList());
+                        findMembers.apply(
+                                responses.values().stream().map(Response::document).toList());
             }
+            // The next round tries one more URL of each member that has not responded.
             round =
                     members.stream()
                             .filter(member -> !responses.containsKey(member.id()))
                             .flatMap(member ->
                                     member.clientUrls().stream()
-                                            .filter(url -> at(attempts, url) == null)
+                                            .filter(url -> attemptAt(attempts, url) == null)
                                             .limit(1))
                             .toList();
         }
@@ -204,14 +207,15 @@ final class MemberConnections implements AutoCloseable {
             Object request,
             Class<T> type) {
         try {
-            return new Attempt<>(endpoint, call(endpoint, method, request, type), null);
+            return new Attempt<>(
+                    endpoint, call(endpoint, method, request, type), /* failure= */ null);
         } catch (CallFailure e) {
-            return new Attempt<>(endpoint, null, e);
+            return new Attempt<>(endpoint, /* document= */ null, e);
         }
     }
 
     /** The attempt that has gone to this URL, however its endpoint was written. */
-    private <T> @Nullable Attempt<T> at(Map<String, Attempt<T>> attempts, String url) {
+    private <T> @Nullable Attempt<T> attemptAt(Map<String, Attempt<T>> attempts, String url) {
         String address = Endpoint.of(url).address();
         return attempts.values().stream()
                 .filter(attempt -> Endpoint.of(attempt.endpoint()).address().equals(address))
@@ -225,34 +229,38 @@ final class MemberConnections implements AutoCloseable {
             Map<String, Attempt<T>> attempts)
             throws CallFailure {
         List<String> refusals = new ArrayList<>();
-        CallFailure telling = null;
+        CallFailure failureToThrow = null;
         for (Attempt<T> attempt : attempts.values()) {
             CallFailure failure = attempt.failure();
+            // A member refuses a request with UNKNOWN. That says more than any other failure, so it
+            // is preferred.
             if (failure != null && failure.status().getCode() == Status.Code.UNKNOWN) {
                 refusals.add(attempt.endpoint() + ": " + failure.text());
-                telling = failure;
-            } else if (telling == null) {
-                telling = failure;
+                failureToThrow = failure;
+            } else if (failureToThrow == null) {
+                failureToThrow = failure;
             }
         }
         if (responses.isEmpty()) {
-            throw telling == null ? CallFailure.local("--endpoints is empty") : telling;
+            throw failureToThrow == null
+                    ? CallFailure.local("--endpoints is empty")
+                    : failureToThrow;
         }
         Map<String, String> failures = new LinkedHashMap<>();
         for (MemberReport.Member member : members) {
             if (!responses.containsKey(member.id())) {
-                failures.put(member.id(), whyNot(member, attempts));
+                failures.put(member.id(), whyNoResponse(member, attempts));
             }
         }
         return new Survey<>(members, responses, failures, refusals);
     }
 
-    private <T> String whyNot(MemberReport.Member member, Map<String, Attempt<T>> attempts) {
+    private <T> String whyNoResponse(MemberReport.Member member, Map<String, Attempt<T>> attempts) {
         if (member.clientUrls().isEmpty()) {
             return "it has never started";
         }
         String url = member.clientUrls().getFirst();
-        Attempt<T> attempt = at(attempts, url);
+        Attempt<T> attempt = attemptAt(attempts, url);
         CallFailure failure = attempt == null ? null : attempt.failure();
         return url + ": " + (failure == null ? "another member responds there" : failure.text());
     }

@@ -30,25 +30,31 @@ import org.jspecify.annotations.Nullable;
  * Runs {@code plinth ctl keyspace list}, which prints the keyspaces with their settings, and {@code
  * keyspace status}, which asks all members how the keyspaces are doing.
  */
-record Overview(Invocation run, MemberConnections members, Layout layout) {
+record Overview(Invocation invocation, MemberConnections connections, Layout layout) {
     private static final String NONE = "-";
-    private static final int NAMES_MAX = 5;
+    private static final int NAMES_PER_PROBLEM_MAX = 5;
 
+    /** The JSON output of {@code keyspace list}. */
     private record Listing(
             List<JsonObject> keyspaces, Address main, MemberReport.@Nullable Access access) {}
 
+    /** The JSON output of {@code keyspace status}. */
     private record Statuses(List<KeyspaceStatus> keyspaces) {}
 
     void list() throws CallFailure {
         MemberReport report =
-                members.first(new MemberReport.Request("", Detail.CATALOG)).document();
+                connections
+                        .preferredReport(
+                                new MemberReport.Request(/* keyspace= */ "", Detail.CATALOG))
+                        .document();
         warnIfStale(report);
         List<KeyspaceEntry> shown =
                 report.keyspaces().stream()
-                        .filter(entry -> !entry.isDeleted() || run.flags().isOn("deleted"))
+                        .filter(entry -> !entry.isDeleted() || invocation.flags().isOn("deleted"))
                         .toList();
         if (layout == Layout.JSON) {
-            run.console()
+            invocation
+                    .console()
                     .println(
                             Layout.json(
                                     new Listing(
@@ -79,7 +85,7 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
         if (access != null
                 && !access.mainAdmitsOnlyListed()
                 && !report.main().clientNames().isEmpty()) {
-            run.warn(
+            invocation.warn(
                     "the main store also admits clients that it does not list; plinth ctl keyspace"
                             + " update main --admit listed ends that");
         }
@@ -112,25 +118,29 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
 
     private void warnIfStale(MemberReport report) {
         if (!report.isCurrent()) {
-            run.warn("the main store has no quorum, so the list of keyspaces may be out of date");
+            invocation.warn(
+                    "the main store has no quorum, so the list of keyspaces may be out of date");
         }
     }
 
     void status() throws CallFailure, RefusedException, ToolFailure {
-        String name = run.name();
+        String name = invocation.name();
         if (name.equals(Catalog.MAIN)) {
             throw ToolFailure.error("for the main store, see plinth ctl doctor or endpoint status");
         }
+        // With PROOF, each replica first tries a linearizable read. An empty name means all
+        // keyspaces.
         MemberConnections.Survey<MemberReport> survey =
-                members.reports(new MemberReport.Request(name, Detail.PROOF));
+                connections.reports(new MemberReport.Request(name, Detail.PROOF));
         MemberReport best =
-                MemberConnections.best(
+                MemberConnections.preferConfirmed(
                         survey.responses().values().stream()
                                 .map(MemberConnections.Response::document)
                                 .toList());
         warnIfStale(best);
         if (!name.isEmpty()) {
-            var _ = Lookup.live(best.keyspaces(), name, "");
+            // This throws if the keyspace does not exist, or is deleted.
+            var _ = Lookup.live(best.keyspaces(), name, /* id= */ "");
         }
         Map<String, Map<String, ReplicaReport>> byKeyspace = new HashMap<>();
         survey.responses()
@@ -151,7 +161,7 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
                                         byKeyspace.getOrDefault(entry.id(), Map.of())))
                         .toList();
         if (layout == Layout.JSON) {
-            run.console().println(Layout.json(new Statuses(all)));
+            invocation.console().println(Layout.json(new Statuses(all)));
         } else if (name.isEmpty()) {
             printSummary(all);
         } else {
@@ -166,7 +176,7 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
         draw(
                 List.of("NAME", "HEALTH", "LEADER", "REVISION", "SIZE", "QUOTA"),
                 all.stream().map(Overview::summary).toList());
-        // A member that is down concerns all keyspaces, and gets one line.
+        // Group the keyspaces by problem, so that a member that is down gets only one line.
         Map<String, List<String>> affected = new LinkedHashMap<>();
         for (KeyspaceStatus status : all) {
             for (String problem : status.problems()) {
@@ -176,7 +186,7 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
         }
         affected.forEach((problem, names) ->
                 println(
-                        (names.size() > NAMES_MAX
+                        (names.size() > NAMES_PER_PROBLEM_MAX
                                         ? names.size() + " keyspaces"
                                         : String.join(", ", names))
                                 + ": "
@@ -184,7 +194,7 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
     }
 
     private static List<String> summary(KeyspaceStatus status) {
-        boolean runs = status.replicas().anyMatch(ReplicaReport::isRunning);
+        boolean isRunning = status.replicas().anyMatch(ReplicaReport::isRunning);
         return List.of(
                 status.keyspace().name(),
                 word(status.health()),
@@ -195,8 +205,8 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
                                                 && on.replica().role() == ReplicaReport.Role.LEADER)
                                 .map(KeyspaceStatus.OnMember::name)
                                 .toList()),
-                runs ? String.valueOf(highest(status, ReplicaReport::revision)) : NONE,
-                runs ? size(highest(status, ReplicaReport::sizeBytes)) : NONE,
+                isRunning ? String.valueOf(highest(status, ReplicaReport::revision)) : NONE,
+                isRunning ? size(highest(status, ReplicaReport::sizeBytes)) : NONE,
                 size(status.keyspace().quotaBytes()));
     }
 
@@ -235,7 +245,7 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
         List<List<String>> rows =
                 cells.stream().map(row -> row.stream().map(Layout::safe).toList()).toList();
         if (layout == Layout.TABLE) {
-            run.console().print(Table.draw(headers, rows));
+            invocation.console().print(Table.draw(headers, rows));
             return;
         }
         List<List<String>> all = Stream.concat(Stream.of(headers), rows.stream()).toList();
@@ -251,12 +261,12 @@ record Overview(Invocation run, MemberConnections members, Layout layout) {
                 line.append(row.get(column))
                         .repeat(' ', widths[column] - row.get(column).length() + 2);
             }
-            run.console().println(line.toString().stripTrailing());
+            invocation.console().println(line.toString().stripTrailing());
         }
     }
 
     private void println(String text) {
-        run.console().println(Layout.safe(text));
+        invocation.console().println(Layout.safe(text));
     }
 
     private static String word(Enum<?> value) {

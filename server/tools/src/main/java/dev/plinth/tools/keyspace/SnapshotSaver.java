@@ -19,21 +19,23 @@ import java.util.Comparator;
  * Runs {@code plinth ctl keyspace snapshot}, which downloads a snapshot of one keyspace from a
  * member that is up to date.
  */
-record SnapshotSaver(Invocation run, MemberConnections members, Layout layout) {
+record SnapshotSaver(Invocation invocation, MemberConnections connections, Layout layout) {
+    /** The JSON output of the command. */
     private record Saved(String keyspace, String file, long bytes) {}
 
     void save() throws CallFailure, RefusedException, IOException, ToolFailure {
-        String name = run.name();
+        String name = invocation.name();
         if (name.equals(Catalog.MAIN)) {
             throw ToolFailure.error("for the main store, use plinth ctl snapshot save");
         }
-        String file = run.flags().arguments().getLast();
+        String file = invocation.flags().arguments().getLast();
         long bytes;
-        try (SnapshotFile out = new SnapshotFile(run.directory(), file)) {
+        try (SnapshotFile out = new SnapshotFile(invocation.directory(), file)) {
             bytes = writeTo(Channels.newOutputStream(out.channel()));
             out.finish();
         }
-        run.console()
+        invocation
+                .console()
                 .println(
                         layout == Layout.JSON
                                 ? Layout.json(new Saved(name, file, bytes))
@@ -43,7 +45,8 @@ record SnapshotSaver(Invocation run, MemberConnections members, Layout layout) {
 
     /** Writes the snapshot to a stream, and returns its size. */
     long writeTo(OutputStream out) throws CallFailure, RefusedException, IOException {
-        try (SnapshotTransfer transfer = new SnapshotTransfer(run, members, source(run.name()))) {
+        try (SnapshotTransfer transfer =
+                new SnapshotTransfer(invocation, connections, chooseEndpoint(invocation.name()))) {
             return transfer.download(out);
         }
     }
@@ -53,35 +56,40 @@ record SnapshotSaver(Invocation run, MemberConnections members, Layout layout) {
      * read, and so has all acknowledged writes. If there is none, it takes the replica with the
      * highest revision.
      */
-    private String source(String name) throws CallFailure, RefusedException {
+    private String chooseEndpoint(String name) throws CallFailure, RefusedException {
+        // With PROOF, each replica first tries a linearizable read.
         MemberReport.Request request = new MemberReport.Request(name, MemberReport.Detail.PROOF);
-        MemberConnections.Response<MemberReport> first = members.first(request);
-        String id = Lookup.live(first.document().keyspaces(), name, "").id();
-        if (isProved(first.document(), id)) {
+        MemberConnections.Response<MemberReport> first = connections.preferredReport(request);
+        String keyspaceId = Lookup.live(first.document().keyspaces(), name, /* id= */ "").id();
+        if (hasCompletedRead(first.document(), keyspaceId)) {
             return first.endpoint();
         }
         MemberConnections.Response<MemberReport> best =
-                members.reports(request).responses().values().stream()
+                connections.reports(request).responses().values().stream()
                         .max(
                                 Comparator.comparing(
                                                 (MemberConnections.Response<MemberReport> one) ->
-                                                        isProved(one.document(), id))
-                                        .thenComparingLong(one -> revision(one.document(), id)))
+                                                        hasCompletedRead(
+                                                                one.document(), keyspaceId))
+                                        .thenComparingLong(
+                                                one -> revision(one.document(), keyspaceId)))
                         .orElse(first);
-        if (!isProved(best.document(), id) && revision(best.document(), id) > 0) {
-            run.warn("the keyspace has no quorum, so the snapshot may lack the last writes");
+        if (!hasCompletedRead(best.document(), keyspaceId)
+                && revision(best.document(), keyspaceId) > 0) {
+            invocation.warn("the keyspace has no quorum, so the snapshot may lack the last writes");
         }
         return best.endpoint();
     }
 
-    private static boolean isProved(MemberReport report, String id) {
+    private static boolean hasCompletedRead(MemberReport report, String keyspaceId) {
         return report.replicas().stream()
-                .anyMatch(one -> one.keyspaceId().equals(id) && one.isProved());
+                .anyMatch(one -> one.keyspaceId().equals(keyspaceId) && one.isProved());
     }
 
-    private static long revision(MemberReport report, String id) {
+    /** Returns the revision of the member's replica of the keyspace; 0 if no replica runs there. */
+    private static long revision(MemberReport report, String keyspaceId) {
         return report.replicas().stream()
-                .filter(one -> one.keyspaceId().equals(id))
+                .filter(one -> one.keyspaceId().equals(keyspaceId))
                 .mapToLong(ReplicaReport::revision)
                 .sum();
     }

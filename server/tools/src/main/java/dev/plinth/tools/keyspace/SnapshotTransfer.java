@@ -24,19 +24,19 @@ import java.util.Base64;
  */
 final class SnapshotTransfer implements AutoCloseable {
     /** Extra time for each piece, so that one slow call does not fail a transfer of gigabytes. */
-    private static final long PATIENCE_MILLIS = 45_000;
+    private static final long EXTRA_MILLIS_PER_PIECE = 45_000;
 
-    private final Invocation run;
-    private final MemberConnections members;
+    private final Invocation invocation;
+    private final MemberConnections connections;
     private final String endpoint;
-    private String id = "";
+    private String transferId = "";
 
     /** Whether the member still has an open transfer that {@link #close} must cancel. */
-    private boolean isLeftOver;
+    private boolean needsCancel;
 
-    SnapshotTransfer(Invocation run, MemberConnections members, String endpoint) {
-        this.run = run;
-        this.members = members;
+    SnapshotTransfer(Invocation invocation, MemberConnections connections, String endpoint) {
+        this.invocation = invocation;
+        this.connections = connections;
         this.endpoint = endpoint;
     }
 
@@ -45,7 +45,7 @@ final class SnapshotTransfer implements AutoCloseable {
      */
     String upload(Path file, long bytes) throws CallFailure, IOException {
         try (InputStream in = Files.newInputStream(file);
-                WorkProgress progress = WorkProgress.ofBytes(run.console(), "upload")) {
+                WorkProgress progress = WorkProgress.ofBytes(invocation.console(), "upload")) {
             int pieceBytes = begin(Action.UPLOAD, bytes).pieceBytes();
             for (long sent = 0; sent < bytes; ) {
                 byte[] piece = in.readNBytes((int) Math.min(pieceBytes, bytes - sent));
@@ -58,24 +58,25 @@ final class SnapshotTransfer implements AutoCloseable {
             }
         }
         // The change that uses the upload also removes it from the member.
-        isLeftOver = false;
-        return id;
+        needsCancel = false;
+        return transferId;
     }
 
     /** Downloads a snapshot and verifies its checksum. Returns its size in bytes. */
     long download(OutputStream out) throws CallFailure, IOException {
-        try (StreamedSnapshot snapshot = new StreamedSnapshot(out, run.console())) {
-            // As for "snapshot save", the default timeout is too short for a large database.
-            boolean isLimited = run.flags().isSet("command-timeout");
-            members.client(endpoint).stream(
+        try (StreamedSnapshot snapshot = new StreamedSnapshot(out, invocation.console())) {
+            // Like "snapshot save", this has no time limit unless the user sets one, because the
+            // default is too short for a large database.
+            boolean hasTimeLimit = invocation.flags().isSet("command-timeout");
+            connections.client(endpoint).stream(
                     KeyspaceCalls.SNAPSHOT,
-                    InsightCalls.encode(new KeyspaceCalls.Named(run.name())),
-                    isLimited ? MemberRequests.deadline(run.flags(), 0) : null,
+                    InsightCalls.encode(new KeyspaceCalls.Named(invocation.name())),
+                    hasTimeLimit ? MemberRequests.deadline(invocation.flags(), 0) : null,
                     snapshot);
             return snapshot.checkedBytes();
         } catch (CallFailure e) {
             if (e.status().getCode() != Status.Code.UNIMPLEMENTED) {
-                throw explained(e);
+                throw withClearerMessage(e);
             }
         }
         return downloadPieces(out);
@@ -86,9 +87,9 @@ final class SnapshotTransfer implements AutoCloseable {
      * slower way.
      */
     private long downloadPieces(OutputStream out) throws CallFailure, IOException {
-        long bytes = begin(Action.DOWNLOAD, 0).totalBytes();
+        long bytes = begin(Action.DOWNLOAD, /* bytes= */ 0).totalBytes();
         SnapshotDigest digest = new SnapshotDigest(bytes);
-        try (WorkProgress progress = WorkProgress.ofBytes(run.console(), "snapshot")) {
+        try (WorkProgress progress = WorkProgress.ofBytes(invocation.console(), "snapshot")) {
             while (digest.missingBytes() > 0) {
                 byte[] piece =
                         Base64.getDecoder()
@@ -107,7 +108,7 @@ final class SnapshotTransfer implements AutoCloseable {
                 progress.update(digest.seenBytes(), bytes);
             }
         }
-        isLeftOver = false;
+        needsCancel = false;
         if (!digest.matches()) {
             throw new IOException("the snapshot has arrived damaged: its SHA-256 differs");
         }
@@ -116,29 +117,40 @@ final class SnapshotTransfer implements AutoCloseable {
 
     private Transfer.Progress begin(Action action, long bytes) throws CallFailure {
         Transfer.Progress begun = step(action, bytes, ByteString.EMPTY);
-        id = begun.id();
-        isLeftOver = true;
+        transferId = begun.id();
+        needsCancel = true;
         return begun;
     }
 
+    /**
+     * Makes one call of the transfer.
+     *
+     * @param bytes the size of the file at the start of an upload, or the offset of a piece
+     * @param base64 the piece to upload, which is pasted into the empty field {@code data} of the
+     *     JSON request
+     */
     private Transfer.Progress step(Action action, long bytes, ByteString base64)
             throws CallFailure {
         try {
-            return members.call(
+            return connections.call(
                     endpoint,
                     KeyspaceCalls.TRANSFER,
-                    ChunkJson.paste(new Transfer(action, run.name(), id, bytes, ""), base64),
+                    ChunkJson.paste(
+                            new Transfer(
+                                    action, invocation.name(), transferId, bytes, /* data= */ ""),
+                            base64),
                     Transfer.Progress.class,
                     MemberRequests.deadline(
-                            run.flags(), action == Action.CANCEL ? 0 : PATIENCE_MILLIS));
+                            invocation.flags(),
+                            action == Action.CANCEL ? 0 : EXTRA_MILLIS_PER_PIECE));
         } catch (CallFailure e) {
-            // A member that has refused a step has ended the transfer.
-            isLeftOver &= e.status().getCode() != Status.Code.UNKNOWN;
-            throw explained(e);
+            // UNKNOWN means that the member has refused the step, and so has ended the transfer.
+            needsCancel &= e.status().getCode() != Status.Code.UNKNOWN;
+            throw withClearerMessage(e);
         }
     }
 
-    private CallFailure explained(CallFailure failure) {
+    private CallFailure withClearerMessage(CallFailure failure) {
         String reason = failure.status().getDescription();
         if (failure.status().getCode() == Status.Code.UNAVAILABLE) {
             return CallFailure.local(
@@ -152,9 +164,9 @@ final class SnapshotTransfer implements AutoCloseable {
 
     @Override
     public void close() {
-        if (isLeftOver) {
+        if (needsCancel) {
             try {
-                var _ = step(Action.CANCEL, 0, ByteString.EMPTY);
+                var _ = step(Action.CANCEL, /* bytes= */ 0, ByteString.EMPTY);
             } catch (CallFailure _) {
                 // The member ends an idle transfer by itself.
             }

@@ -23,9 +23,12 @@ final class StreamedSnapshot
     private final WorkProgress progress;
     private final CRC32C crc = new CRC32C();
     private byte[] buffer = {};
+
+    /** The size of the snapshot; -1 until the first response has arrived. */
     private long totalBytes = -1;
+
     private long writtenBytes;
-    private boolean isChecked;
+    private boolean isCrcCorrect;
 
     StreamedSnapshot(OutputStream out, Console console) {
         this.out = out;
@@ -36,10 +39,13 @@ final class StreamedSnapshot
     public void read(SnapshotResponse response) throws IOException {
         ByteString blob = response.getBlob();
         if (totalBytes < 0) {
+            // The snapshot ends with a SHA-256, which the remaining bytes do not include. It is
+            // written like the rest.
             totalBytes = blob.size() + response.getRemainingBytes() + SnapshotDigest.CHECKSUM_BYTES;
         }
         if (writtenBytes >= totalBytes) {
-            isChecked =
+            // The snapshot is complete, so this response has the CRC.
+            isCrcCorrect =
                     blob.size() == Integer.BYTES
                             && blob.asReadOnlyByteBuffer().getInt() == (int) crc.getValue();
             return;
@@ -59,7 +65,7 @@ final class StreamedSnapshot
      * the stream has ended.
      */
     long checkedBytes() throws IOException {
-        if (!isChecked) {
+        if (!isCrcCorrect) {
             throw new IOException(
                     "the snapshot has arrived damaged: its CRC-32C is missing or differs");
         }

@@ -6,24 +6,24 @@ import org.HdrHistogram.Histogram;
 import org.HdrHistogram.HistogramIterationValue;
 
 /**
- * Records how long calls took and which errors they met. One thread writes. Others may read once
- * they know that it has finished.
+ * Records how long calls took and which errors they failed with. One thread writes. Others may read
+ * once they know that it has finished.
  *
  * <p>The count, minimum, maximum, mean and standard deviation are exact. Percentiles come from a
  * histogram with three significant digits, so they are off by a thousandth at most. Recording a
- * call allocates nothing and takes a few nanoseconds, no matter how many there are.
+ * call allocates nothing and takes a few nanoseconds, no matter how many calls there are.
  */
 public final class Latencies {
-    private static final int DIGITS = 3;
+    private static final int SIGNIFICANT_DIGITS = 3;
 
-    private final Histogram histogram = new Histogram(DIGITS);
+    private final Histogram histogram = new Histogram(SIGNIFICANT_DIGITS);
     private final SecondSeries seconds = new SecondSeries();
     private final Map<String, Integer> errors = new TreeMap<>();
     private String firstError = "";
     private long fastest = Long.MAX_VALUE;
     private long slowest;
     private double sum;
-    private double squares;
+    private double sumOfSquares;
 
     /** Records a call by its begin and end, in nanoseconds of the same clock. */
     public void record(long beginNanos, long endNanos) {
@@ -32,7 +32,7 @@ public final class Latencies {
         fastest = Math.min(fastest, nanos);
         slowest = Math.max(slowest, nanos);
         sum += nanos;
-        squares += (double) nanos * nanos;
+        sumOfSquares += (double) nanos * nanos;
         seconds.record(beginNanos, nanos);
     }
 
@@ -45,6 +45,7 @@ public final class Latencies {
         }
     }
 
+    /** Records a failed call. It counts only as an error, and has no latency. */
     public void failed(String error) {
         firstError = errors.isEmpty() ? error : firstError;
         errors.merge(error, 1, Integer::sum);
@@ -59,9 +60,10 @@ public final class Latencies {
         fastest = Math.min(fastest, other.fastest);
         slowest = Math.max(slowest, other.slowest);
         sum += other.sum;
-        squares += other.squares;
+        sumOfSquares += other.sumOfSquares;
     }
 
+    /** Returns the number of recorded calls, without those that failed. */
     public long count() {
         return histogram.getTotalCount();
     }
@@ -81,9 +83,10 @@ public final class Latencies {
     /** Standard deviation of the whole population, not of a sample. */
     public double deviationNanos() {
         double mean = meanNanos();
-        return count() == 0 ? 0 : Math.sqrt(Math.max(0, squares / count() - mean * mean));
+        return count() == 0 ? 0 : Math.sqrt(Math.max(0, sumOfSquares / count() - mean * mean));
     }
 
+    /** Returns how many calls have failed with each error text. */
     public Map<String, Integer> errors() {
         return errors;
     }
@@ -92,7 +95,7 @@ public final class Latencies {
         return errors.values().stream().mapToLong(Integer::longValue).sum();
     }
 
-    /** Empty if no call failed. */
+    /** Returns the text of the first error; empty if no call failed. */
     public String firstError() {
         return firstError;
     }
@@ -141,7 +144,8 @@ public final class Latencies {
      * Counts, for each limit, the calls that took longer than the previous limit but not longer
      * than this one.
      *
-     * @param limits in ascending order; the last one must not be below the longest time
+     * @param limits nanoseconds, in ascending order; the last one must not be below the longest
+     *     time
      */
     public long[] countsUpTo(double[] limits) {
         long[] counts = new long[limits.length];

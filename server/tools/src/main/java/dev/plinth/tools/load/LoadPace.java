@@ -6,35 +6,36 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class LoadPace {
     private static final long NO_INTERVAL = 0;
 
-    /** Each call starts at once. */
-    public static final LoadPace UNLIMITED = new LoadPace(NO_INTERVAL, false, 0);
+    /** The pace at which each call starts at once. */
+    public static final LoadPace UNLIMITED =
+            new LoadPace(NO_INTERVAL, /* isSteady= */ false, /* startNanos= */ 0);
 
     private final long intervalNanos;
     private final boolean isSteady;
-    private final AtomicLong next;
+    private final AtomicLong nextStartNanos;
 
     private LoadPace(long intervalNanos, boolean isSteady, long startNanos) {
         this.intervalNanos = intervalNanos;
         this.isSteady = isSteady;
-        this.next = new AtomicLong(startNanos);
+        this.nextStartNanos = new AtomicLong(startNanos);
     }
 
     /**
-     * At most this many calls per second. As with etcd's tool, calls do not come faster after a
-     * pause to make up for it.
+     * Returns a pace of at most {@code perSecond} calls per second. As with etcd's benchmark tool,
+     * calls do not come faster after a pause to make up for it.
      *
      * @param perSecond 0 for no limit
      */
     public static LoadPace limited(double perSecond, long startNanos) {
-        return new LoadPace(interval(perSecond), false, startNanos);
+        return new LoadPace(interval(perSecond), /* isSteady= */ false, startNanos);
     }
 
     /**
-     * Exactly this many calls per second, on a fixed schedule. The latency of a late call counts
-     * from the time at which it was due.
+     * Returns a pace of exactly {@code perSecond} calls per second, on a fixed schedule. The
+     * latency of a late call counts from the time at which it was due.
      */
     public static LoadPace steady(double perSecond, long startNanos) {
-        return new LoadPace(interval(perSecond), true, startNanos);
+        return new LoadPace(interval(perSecond), /* isSteady= */ true, startNanos);
     }
 
     private static long interval(double perSecond) {
@@ -46,18 +47,18 @@ public final class LoadPace {
         return isSteady;
     }
 
-    /** Returns when the next call may start. The caller has to wait until then. */
+    /** Reserves a start time for one call, and returns it. The caller has to wait until then. */
     long reserve(long nowNanos) {
         if (intervalNanos == NO_INTERVAL) {
             return nowNanos;
         }
         if (isSteady) {
-            return next.getAndAdd(intervalNanos);
+            return nextStartNanos.getAndAdd(intervalNanos);
         }
         while (true) {
-            long free = next.get();
-            long due = free - nowNanos < 0 ? nowNanos : free;
-            if (next.compareAndSet(free, due + intervalNanos)) {
+            long earliest = nextStartNanos.get();
+            long due = earliest - nowNanos < 0 ? nowNanos : earliest;
+            if (nextStartNanos.compareAndSet(earliest, due + intervalNanos)) {
                 return due;
             }
         }

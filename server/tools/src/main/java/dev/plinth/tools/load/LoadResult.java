@@ -5,9 +5,10 @@ import java.io.IOException;
 /**
  * The result of a {@link LoadRun}: the latencies and errors of its calls, and its duration.
  *
- * @param elapsedNanos from the start of the run to the end of its last call
+ * @param elapsedNanos the time from the start of the run to the end of its last call
  */
 public record LoadResult(Latencies latencies, long elapsedNanos) {
+    /** Returns the number of successful calls per second. */
     public double perSecond() {
         return latencies.count() * 1e9 / Math.max(1, elapsedNanos);
     }

@@ -18,17 +18,19 @@ import java.util.function.LongSupplier;
  * <p>One thread starts the clients and waits for the result.
  */
 public final class LoadRun {
-    /** A total for runs that end by {@link #endAfter} or {@link #stop}. */
+    /** The total number of calls for runs that end by {@link #endAfter} or {@link #stop}. */
     public static final long ENDLESS = Long.MAX_VALUE;
 
     /** Makes one call of a client, and blocks until the response has arrived. */
     @FunctionalInterface
     public interface BlockingCall {
-        /** Clients and calls are numbered from 0. */
+        /** Makes the call. Clients are numbered from 0, and so are the calls of the whole run. */
         void make(int client, long number) throws CallFailure, InterruptedException;
     }
 
-    /** Starts a call of an open loop, and records its latency itself. It must not block. */
+    /**
+     * Starts a call for {@link LoadRun#open}, and records its latency itself. It must not block.
+     */
     @FunctionalInterface
     public interface OpenCall {
         void start(long number, long dueNanos);
@@ -48,13 +50,22 @@ public final class LoadRun {
     private final CountDownLatch busyClients;
     private final AtomicLong nextNumber = new AtomicLong();
 
-    /** Each thread has latencies of its own for each kind of call, so it needs no lock. */
+    /**
+     * The latencies by thread, and then by kind of call. Each thread of a {@link Client} has its
+     * own, so it needs no lock. Blocking clients share one entry, whose key is their {@link
+     * BlockingCall}.
+     */
     private final Map<Object, Map<Integer, Latencies>> byThread = new HashMap<>();
 
+    /** The time limit, counted from the start of the run; -1 after {@link #stop}. */
     private volatile long limitNanos = Long.MAX_VALUE;
+
     private long elapsedNanos;
 
-    /** The run begins now. The caller has to start exactly {@code clients} clients. */
+    /**
+     * Creates a run of {@code total} calls, whose time counts from now. The caller has to start
+     * exactly {@code clients} clients.
+     */
     public LoadRun(Clock clock, LoadPace pace, int clients, long total) {
         this.clock = clock;
         this.pace = pace;
@@ -66,7 +77,7 @@ public final class LoadRun {
 
     /**
      * Starts an open loop: each call starts when it is due, even if earlier ones have not ended. So
-     * a server that stalls is charged for every call that was due meanwhile.
+     * a stall of the server shows in the latency of every call that was due meanwhile.
      */
     public static LoadRun open(
             Clock clock,
@@ -75,11 +86,16 @@ public final class LoadRun {
             long total,
             OpenCall call) {
         LoadRun run =
-                new LoadRun(clock, LoadPace.steady(perSecond, clock.monotonicNanos()), 1, total);
+                new LoadRun(
+                        clock,
+                        LoadPace.steady(perSecond, clock.monotonicNanos()),
+                        /* clients= */ 1,
+                        total);
         new Client(run, thread) {
             @Override
             protected void send(long number) {
                 call.start(number, super.beginNanos);
+                // Go on to the next call without waiting for the end of this one.
                 start();
             }
         }.start();
@@ -103,29 +119,29 @@ public final class LoadRun {
         limitNanos = -1;
     }
 
-    private boolean isWanted(long number, long dueNanos) {
+    private boolean mayStart(long number, long dueNanos) {
         return number < total && (number < clients || dueNanos - startNanos <= limitNanos);
     }
 
     /** Starts all clients, each on a virtual thread. */
     public LoadRun startBlocking(BlockingCall call) {
-        // A histogram for each of a thousand clients would take a hundred megabytes.
+        // All clients share one histogram, because a thousand would take a hundred megabytes.
         Latencies shared = new Latencies();
         byThread.put(call, Map.of(0, shared));
         for (int i = 0; i < clients; i++) {
             int client = i;
-            Thread.startVirtualThread(() -> repeat(call, client, shared));
+            Thread.startVirtualThread(() -> runClient(call, client, shared));
         }
         return this;
     }
 
-    private void repeat(BlockingCall call, int client, Latencies shared) {
+    private void runClient(BlockingCall call, int client, Latencies shared) {
         try {
             while (true) {
                 long number = nextNumber.getAndIncrement();
                 long now = clock.monotonicNanos();
                 long due = pace.reserve(now);
-                if (!isWanted(number, due)) {
+                if (!mayStart(number, due)) {
                     return;
                 }
                 TimeUnit.NANOSECONDS.sleep(due - now);
@@ -157,15 +173,15 @@ public final class LoadRun {
         return await((latch, _, _) -> latch.await());
     }
 
-    /** Like {@link #await()}, and shows the progress meanwhile. */
+    /** Waits like {@link #await()}, and shows the progress meanwhile. */
     public LoadResult await(Progress progress) throws InterruptedException {
         // A client takes one number at its start, and another after each call.
         progress.await(busyClients, () -> Math.max(0, nextNumber.get() - clients), total);
         elapsedNanos = clock.monotonicNanos() - startNanos;
-        return result(0);
+        return result(/* kind= */ 0);
     }
 
-    /** The calls of one kind, after {@link #await}. */
+    /** Returns the result for one kind of call. Call this after {@link #await}. */
     public LoadResult result(int kind) {
         Latencies all = new Latencies();
         byThread.values().forEach(kinds -> all.add(kinds.getOrDefault(kind, new Latencies())));
@@ -191,10 +207,10 @@ public final class LoadRun {
         /** Starts a call, which has to end in {@link #succeeded} or {@link #failed}. */
         protected abstract void send(long number);
 
-        /** This client will make no more calls. */
+        /** Is called when this client will make no more calls. By default, it does nothing. */
         protected void finished() {}
 
-        /** Lets the client's thread go on with the next call. */
+        /** Queues the client's first or next call on its thread. */
         public final void start() {
             thread.execute(this::next);
         }
@@ -204,7 +220,7 @@ public final class LoadRun {
             long now = run.clock.monotonicNanos();
             long due = run.pace.reserve(now);
             beginNanos = due;
-            if (!run.isWanted(number, due)) {
+            if (!run.mayStart(number, due)) {
                 finished();
                 run.busyClients.countDown();
             } else if (due - now > 0) {
@@ -243,7 +259,8 @@ public final class LoadRun {
 
         protected final void failed(int kind, String error) {
             latencies(kind).failed(error);
-            // Calls that fail at once would otherwise grow the stack.
+            // Queue the next call instead of making it here, or calls that fail at once would grow
+            // the stack.
             start();
         }
 

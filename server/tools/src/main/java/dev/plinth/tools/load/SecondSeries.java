@@ -3,9 +3,12 @@ package dev.plinth.tools.load;
 import java.util.Arrays;
 import java.util.TreeMap;
 
-/** Counts and latencies for each second of a run. One thread writes. */
+/**
+ * Records the number of calls and their latencies for each second of a load. Only one thread may
+ * write.
+ */
 public final class SecondSeries {
-    private static final long SECOND = 1_000_000_000L;
+    private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
     /** Positions in the array with the figures of a second. */
     private static final int COUNT = 0;
@@ -15,37 +18,39 @@ public final class SecondSeries {
     private static final int LONGEST = 3;
 
     /**
-     * One second. Times are in nanoseconds, and 0 if there were no calls.
+     * The figures of one second. Times are in nanoseconds, and 0 if there were no calls.
      *
-     * @param number of the second, on the clock that timed the calls
-     * @param count calls that began in it
+     * @param number the number of the second, on the clock that timed the calls
+     * @param count the number of calls that began in that second
      */
     public record Second(long number, long count, long shortest, long mean, long longest) {}
 
     private final TreeMap<Long, long[]> seconds = new TreeMap<>();
-    private long current = Long.MIN_VALUE;
+    private long currentSecond = Long.MIN_VALUE;
+
+    /** The figures of {@code currentSecond}, so that most calls need no look-up in the map. */
     private long[] figures = {};
 
     void record(long beginNanos, long nanos) {
         switchTo(beginNanos);
-        add(figures, 1, nanos, nanos, nanos);
+        add(figures, /* count= */ 1, /* sum= */ nanos, /* shortest= */ nanos, /* longest= */ nanos);
     }
 
     /** Records several events that took no time. */
     void recordMoments(long nowNanos, int count) {
         switchTo(nowNanos);
-        add(figures, count, 0, 0, 0);
+        add(figures, count, /* sum= */ 0, /* shortest= */ 0, /* longest= */ 0);
     }
 
     private void switchTo(long nanos) {
-        long second = Math.floorDiv(nanos, SECOND);
-        if (second != current) {
-            figures = at(second);
-            current = second;
+        long second = Math.floorDiv(nanos, NANOS_PER_SECOND);
+        if (second != currentSecond) {
+            figures = figuresOf(second);
+            currentSecond = second;
         }
     }
 
-    private long[] at(long second) {
+    private long[] figuresOf(long second) {
         return seconds.computeIfAbsent(second, _ -> new long[] {0, 0, Long.MAX_VALUE, 0});
     }
 
@@ -58,7 +63,7 @@ public final class SecondSeries {
 
     void add(SecondSeries other) {
         other.seconds.forEach((second, more) ->
-                add(at(second), more[COUNT], more[SUM], more[SHORTEST], more[LONGEST]));
+                add(figuresOf(second), more[COUNT], more[SUM], more[SHORTEST], more[LONGEST]));
     }
 
     /** All seconds from the first to the last, including those without calls. */

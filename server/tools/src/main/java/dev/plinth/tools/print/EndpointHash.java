@@ -6,12 +6,12 @@ import dev.plinth.api.etcdserverpb.HashKVResponse;
  * One server's row in the output of {@code ctl endpoint hashkv}: the hash of its keys.
  *
  * @param endpoint the server, as the user wrote it
- * @param hash its response
- * @param revision up to which the keys were hashed. Servers before 3.6 do not report it, so {@link
- *     #of} derives it from the request
+ * @param hash the server's response
+ * @param revision the revision up to which the keys were hashed. Servers before 3.6 do not report
+ *     it, so {@link #of} derives it from the request
  */
 public record EndpointHash(String endpoint, HashKVResponse hash, long revision) {
-    /** Creates this from a response. The requested revision is 0 for the latest one. */
+    /** Creates the row from a response. The requested revision is 0 for the latest one. */
     public static EndpointHash of(String endpoint, HashKVResponse hash, long requestedRevision) {
         long revision = hash.getHashRevision();
         if (revision == 0) {

@@ -6,6 +6,6 @@ package dev.plinth.tools.print;
  * @param endpoint the server, as the user wrote it
  * @param isHealthy whether it served a linearizable read, and reports no alarm or other problem
  * @param tookNanos how long the read took
- * @param error reason if it is not healthy, or empty
+ * @param error why the server is not healthy; otherwise empty
  */
 public record EndpointHealth(String endpoint, boolean isHealthy, long tookNanos, String error) {}

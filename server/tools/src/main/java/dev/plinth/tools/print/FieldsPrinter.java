@@ -48,74 +48,75 @@ final class FieldsPrinter extends Printer {
         console.println('"' + name + "\" : " + value);
     }
 
-    private void text(String name, String value) {
+    private void quotedLine(String name, String value) {
         line(name, GoText.quote(value));
     }
 
-    private void bytes(String name, ByteString value) {
+    private void bytesLine(String name, ByteString value) {
         line(name, GoText.quote(value.toByteArray()));
     }
 
-    private void id(String name, long id) {
+    private void idLine(String name, long id) {
         line(name, isHex ? Long.toHexString(id) : Long.toUnsignedString(id));
     }
 
-    private void lease(String name, long lease) {
+    private void leaseIdLine(String name, long lease) {
         line(name, isHex ? "%016x".formatted(lease) : lease);
     }
 
-    private void header(ResponseHeader header) {
-        id("ClusterID", header.getClusterId());
-        id("MemberID", header.getMemberId());
+    private void headerLines(ResponseHeader header) {
+        idLine("ClusterID", header.getClusterId());
+        idLine("MemberID", header.getMemberId());
         if (header.getRevision() > 0) {
             line("Revision", header.getRevision());
         }
         line("RaftTerm", Long.toUnsignedString(header.getRaftTerm()));
     }
 
-    private void pair(String prefix, KeyValue pair) {
-        bytes(prefix + "Key", pair.getKey());
+    private void keyValueLines(String prefix, KeyValue pair) {
+        bytesLine(prefix + "Key", pair.getKey());
         line(prefix + "CreateRevision", pair.getCreateRevision());
         line(prefix + "ModRevision", pair.getModRevision());
         line(prefix + "Version", pair.getVersion());
-        bytes(prefix + "Value", pair.getValue());
-        lease(prefix + "Lease", pair.getLease());
+        bytesLine(prefix + "Value", pair.getValue());
+        leaseIdLine(prefix + "Lease", pair.getLease());
     }
 
+    /** Prints only the response's header. The sentence is for the simple format. */
     @Override
     public void sentence(Message response, String sentence) {
         var header = response.getDescriptorForType().findFieldByName("header");
-        header((ResponseHeader) response.getField(header));
+        headerLines((ResponseHeader) response.getField(header));
     }
 
     // ---------------------------------------------------------------- keys
 
     @Override
     public void range(RangeResponse response) {
-        header(response.getHeader());
-        response.getKvsList().forEach(pair -> pair("", pair));
+        headerLines(response.getHeader());
+        response.getKvsList().forEach(pair -> keyValueLines("", pair));
         line("More", response.getMore());
         line("Count", response.getCount());
     }
 
     @Override
     public void put(PutResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         if (response.hasPrevKv()) {
-            pair("Prev", response.getPrevKv());
+            keyValueLines("Prev", response.getPrevKv());
         }
     }
 
     @Override
     public void delete(DeleteRangeResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         line("Deleted", response.getDeleted());
-        response.getPrevKvsList().forEach(pair -> pair("Prev", pair));
+        response.getPrevKvsList().forEach(pair -> keyValueLines("Prev", pair));
     }
 
     @Override
     public void txn(TxnResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         line("Succeeded", response.getSucceeded());
         for (ResponseOp operation : response.getResponsesList()) {
             switch (operation.getResponseCase()) {
@@ -130,13 +131,13 @@ final class FieldsPrinter extends Printer {
 
     @Override
     public void watch(WatchResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         for (Event event : response.getEventsList()) {
             line("Type", event.getType());
             if (event.hasPrevKv()) {
-                pair("Prev", event.getPrevKv());
+                keyValueLines("Prev", event.getPrevKv());
             }
-            pair("", event.getKv());
+            keyValueLines("", event.getKv());
         }
     }
 
@@ -149,7 +150,7 @@ final class FieldsPrinter extends Printer {
 
     @Override
     public void leaseRevoke(long lease, LeaseRevokeResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
     }
 
     @Override
@@ -158,8 +159,8 @@ final class FieldsPrinter extends Printer {
     }
 
     private void leaseLines(ResponseHeader header, long id, long ttl) {
-        header(header);
-        lease("ID", id);
+        headerLines(header);
+        leaseIdLine("ID", id);
         line("TTL", ttl);
     }
 
@@ -167,14 +168,14 @@ final class FieldsPrinter extends Printer {
     public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys) {
         leaseLines(response.getHeader(), response.getID(), response.getTTL());
         line("GrantedTTL", response.getGrantedTTL());
-        response.getKeysList().forEach(key -> bytes("Key", key));
+        response.getKeysList().forEach(key -> bytesLine("Key", key));
     }
 
     @Override
     public void leaseList(LeaseLeasesResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         for (LeaseStatus lease : response.getLeasesList()) {
-            lease("ID", lease.getID());
+            leaseIdLine("ID", lease.getID());
         }
     }
 
@@ -182,12 +183,12 @@ final class FieldsPrinter extends Printer {
 
     @Override
     public void memberList(MemberListResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         for (Member member : response.getMembersList()) {
-            id("ID", member.getID());
-            text("Name", member.getName());
-            member.getPeerURLsList().forEach(url -> text("PeerURL", url));
-            member.getClientURLsList().forEach(url -> text("ClientURL", url));
+            idLine("ID", member.getID());
+            quotedLine("Name", member.getName());
+            member.getPeerURLsList().forEach(url -> quotedLine("PeerURL", url));
+            member.getClientURLsList().forEach(url -> quotedLine("ClientURL", url));
             line("IsLearner", member.getIsLearner());
             console.println("");
         }
@@ -196,7 +197,7 @@ final class FieldsPrinter extends Printer {
     @Override
     public void endpointHealth(List<EndpointHealth> responses) {
         for (EndpointHealth health : responses) {
-            text("Endpoint", health.endpoint());
+            quotedLine("Endpoint", health.endpoint());
             line("Health", health.isHealthy());
             line("Took", GoDuration.format(health.tookNanos()));
             line("Error", health.error());
@@ -208,19 +209,19 @@ final class FieldsPrinter extends Printer {
     public void endpointStatus(List<EndpointStatus> responses) {
         for (EndpointStatus endpoint : responses) {
             StatusResponse status = endpoint.status();
-            header(status.getHeader());
-            text("Version", status.getVersion());
-            text("StorageVersion", status.getStorageVersion());
+            headerLines(status.getHeader());
+            quotedLine("Version", status.getVersion());
+            quotedLine("StorageVersion", status.getStorageVersion());
             line("DBSize", status.getDbSize());
             line("DBSizeInUse", status.getDbSizeInUse());
             line("DBSizeQuota", status.getDbSizeQuota());
-            id("Leader", status.getLeader());
+            idLine("Leader", status.getLeader());
             line("IsLearner", status.getIsLearner());
             line("RaftIndex", Long.toUnsignedString(status.getRaftIndex()));
             line("RaftAppliedIndex", Long.toUnsignedString(status.getRaftAppliedIndex()));
             line("Errors", "[" + String.join(" ", status.getErrorsList()) + "]");
-            text("Endpoint", endpoint.endpoint());
-            text("DowngradeTargetVersion", status.getDowngradeInfo().getTargetVersion());
+            quotedLine("Endpoint", endpoint.endpoint());
+            quotedLine("DowngradeTargetVersion", status.getDowngradeInfo().getTargetVersion());
             line("DowngradeEnabled", status.getDowngradeInfo().getEnabled());
             console.println("");
         }
@@ -229,8 +230,8 @@ final class FieldsPrinter extends Printer {
     @Override
     public void endpointHash(List<EndpointHash> responses) {
         for (EndpointHash hash : responses) {
-            header(hash.hash().getHeader());
-            text("Endpoint", hash.endpoint());
+            headerLines(hash.hash().getHeader());
+            quotedLine("Endpoint", hash.endpoint());
             line("Hash", Integer.toUnsignedString(hash.hash().getHash()));
             line("HashRevision", hash.hash().getHashRevision());
             console.println("");
@@ -239,9 +240,9 @@ final class FieldsPrinter extends Printer {
 
     @Override
     public void alarms(AlarmResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         for (AlarmMember alarm : response.getAlarmsList()) {
-            id("MemberID", alarm.getMemberID());
+            idLine("MemberID", alarm.getMemberID());
             line("AlarmType", alarm.getAlarm());
             console.println("");
         }
@@ -251,18 +252,18 @@ final class FieldsPrinter extends Printer {
 
     @Override
     public void roleGet(String role, AuthRoleGetResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         for (Permission permission : response.getPermList()) {
-            // Two spaces, like etcdctl.
+            // etcdctl prints two spaces after this colon.
             line("PermType", " " + permission.getPermType());
-            bytes("Key", permission.getKey());
-            bytes("RangeEnd", permission.getRangeEnd());
+            bytesLine("Key", permission.getKey());
+            bytesLine("RangeEnd", permission.getRangeEnd());
         }
     }
 
     @Override
     public void roleList(AuthRoleListResponse response) {
-        header(response.getHeader());
+        headerLines(response.getHeader());
         StringBuilder roles = new StringBuilder("\"Roles\" :");
         response.getRolesList().forEach(role -> roles.append(' ').append(GoText.quote(role)));
         console.println(roles.toString());

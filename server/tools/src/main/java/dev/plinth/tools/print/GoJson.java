@@ -25,7 +25,7 @@ final class GoJson {
     }
 
     private static void append(StringBuilder json, Message message) {
-        // In Go's struct, the oneof of this message is a field with its own object.
+        // In Go, the oneof of a ResponseOp is a field "Response", which adds a level to the JSON.
         boolean isOperation = message instanceof ResponseOp;
         json.append(isOperation ? "{\"Response\":{" : "{");
         String separator = "";
@@ -66,7 +66,7 @@ final class GoJson {
             case Message message -> append(json, message);
             case ByteString bytes -> json.append(bytes(bytes));
             case String text -> json.append(string(text));
-            case EnumValueDescriptor name -> json.append(name.getNumber());
+            case EnumValueDescriptor constant -> json.append(constant.getNumber());
             case Long number ->
                     json.append(
                             field.getType() == FieldDescriptor.Type.UINT64

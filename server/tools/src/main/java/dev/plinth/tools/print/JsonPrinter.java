@@ -58,7 +58,7 @@ final class JsonPrinter extends Printer {
     @Override
     public void leaseGrant(LeaseGrantResponse response) {
         console.println(
-                flattened(response.getHeader())
+                openWithHeaderFields(response.getHeader())
                         + String.format(
                                 Locale.ROOT,
                                 "\"ID\":%d,\"TTL\":%d,\"Error\":%s}",
@@ -70,7 +70,7 @@ final class JsonPrinter extends Printer {
     @Override
     public void leaseKeepAlive(LeaseKeepAliveResponse response) {
         console.println(
-                flattened(response.getHeader())
+                openWithHeaderFields(response.getHeader())
                         + String.format(
                                 Locale.ROOT,
                                 "\"ID\":%d,\"TTL\":%d}",
@@ -81,24 +81,24 @@ final class JsonPrinter extends Printer {
     @Override
     public void leaseTimeToLive(LeaseTimeToLiveResponse response, boolean withKeys) {
         console.println(
-                flattened(response.getHeader())
+                openWithHeaderFields(response.getHeader())
                         + String.format(
                                 Locale.ROOT,
                                 "\"id\":%d,\"ttl\":%d,\"granted-ttl\":%d,\"keys\":%s}",
                                 response.getID(),
                                 response.getTTL(),
                                 response.getGrantedTTL(),
-                                slice(response.getKeysList(), GoJson::bytes)));
+                                arrayOrNull(response.getKeysList(), GoJson::bytes)));
     }
 
     @Override
     public void leaseList(LeaseLeasesResponse response) {
         String leases = array(response.getLeasesList(), lease -> "{\"id\":" + lease.getID() + "}");
-        console.println(flattened(response.getHeader()) + "\"leases\":" + leases + "}");
+        console.println(openWithHeaderFields(response.getHeader()) + "\"leases\":" + leases + "}");
     }
 
     /** Starts an object with the fields of the header, and a comma if there are any. */
-    private static String flattened(ResponseHeader header) {
+    private static String openWithHeaderFields(ResponseHeader header) {
         String json = GoJson.of(header);
         return json.equals("{}") ? "{" : json.substring(0, json.length() - 1) + ",";
     }
@@ -107,34 +107,35 @@ final class JsonPrinter extends Printer {
 
     @Override
     public void memberList(MemberListResponse response) {
-        members(response, response.getHeader(), null, response.getMembersList());
+        printMembers(response, response.getHeader(), /* added= */ null, response.getMembersList());
     }
 
     @Override
     public void memberAdd(MemberAddResponse response) {
-        members(response, response.getHeader(), response.getMember(), response.getMembersList());
+        printMembers(
+                response, response.getHeader(), response.getMember(), response.getMembersList());
     }
 
     @Override
     public void memberRemove(long id, MemberRemoveResponse response) {
-        members(response, response.getHeader(), null, response.getMembersList());
+        printMembers(response, response.getHeader(), /* added= */ null, response.getMembersList());
     }
 
     @Override
     public void memberUpdate(long id, MemberUpdateResponse response) {
-        members(response, response.getHeader(), null, response.getMembersList());
+        printMembers(response, response.getHeader(), /* added= */ null, response.getMembersList());
     }
 
     @Override
     public void memberPromote(long id, MemberPromoteResponse response) {
-        members(response, response.getHeader(), null, response.getMembersList());
+        printMembers(response, response.getHeader(), /* added= */ null, response.getMembersList());
     }
 
     /**
-     * With hexadecimal ids, etcdctl uses another structure for lists of members, and only for
-     * these.
+     * Prints a response that lists the members. As in etcdctl, only these responses change with
+     * {@code --hex}: their IDs become hexadecimal strings.
      */
-    private void members(
+    private void printMembers(
             Message response, ResponseHeader header, @Nullable Member added, List<Member> all) {
         if (!isHex) {
             message(response);
@@ -154,14 +155,15 @@ final class JsonPrinter extends Printer {
         }
         json.append('}');
         if (added != null) {
-            json.append(",\"member\":").append(member(added));
+            json.append(",\"member\":").append(hexMember(added));
         }
-        console.println(json + ",\"members\":" + array(all, JsonPrinter::member) + "}");
+        console.println(json + ",\"members\":" + array(all, JsonPrinter::hexMember) + "}");
     }
 
-    private static String member(Member member) {
+    private static String hexMember(Member member) {
         String id = "{\"ID\":\"" + Long.toHexString(member.getID()) + '"';
         String rest = GoJson.of(member.toBuilder().clearID().build());
+        // Put the ID in place of the opening brace of the rest. "{}" needs no comma.
         return id + (rest.length() > 2 ? "," : "") + rest.substring(1);
     }
 
@@ -169,7 +171,7 @@ final class JsonPrinter extends Printer {
 
     @Override
     public void endpointHealth(List<EndpointHealth> responses) {
-        console.println(slice(responses, JsonPrinter::health));
+        console.println(arrayOrNull(responses, JsonPrinter::health));
     }
 
     private static String health(EndpointHealth health) {
@@ -186,12 +188,13 @@ final class JsonPrinter extends Printer {
     @Override
     public void endpointStatus(List<EndpointStatus> responses) {
         console.println(
-                slice(responses, each -> endpoint(each.endpoint(), "Status", each.status())));
+                arrayOrNull(responses, each -> endpoint(each.endpoint(), "Status", each.status())));
     }
 
     @Override
     public void endpointHash(List<EndpointHash> responses) {
-        console.println(slice(responses, each -> endpoint(each.endpoint(), "HashKV", each.hash())));
+        console.println(
+                arrayOrNull(responses, each -> endpoint(each.endpoint(), "HashKV", each.hash())));
     }
 
     private static String endpoint(String endpoint, String name, Message response) {
@@ -199,8 +202,10 @@ final class JsonPrinter extends Printer {
                 .formatted(GoJson.string(endpoint), name, GoJson.of(response));
     }
 
-    /** Returns {@code null} for a list without elements, like Go for a nil slice. */
-    private static <T> String slice(List<T> elements, Function<T, String> json) {
+    /**
+     * Formats a JSON array. An empty list becomes the text {@code null}, like a nil slice in Go.
+     */
+    private static <T> String arrayOrNull(List<T> elements, Function<T, String> json) {
         return elements.isEmpty() ? "null" : array(elements, json);
     }
 

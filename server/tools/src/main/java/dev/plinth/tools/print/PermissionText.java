@@ -9,8 +9,9 @@ public final class PermissionText {
     private PermissionText() {}
 
     /**
-     * {@code key}, {@code [key, end)} or {@code [key, <open ended>}, without a last bracket like in
-     * etcdctl. As in etcd's protocol, an empty end means a single key, and one zero byte no end.
+     * Formats a range as {@code key}, {@code [key, end)} or {@code [key, <open ended>}. As in
+     * etcdctl, the last form has no closing bracket. As in etcd's protocol, an empty end means a
+     * single key, and an end of one zero byte means that the range has no end.
      */
     public static String range(ByteString key, ByteString end) {
         String first = RawText.decode(key.toByteArray());
@@ -24,8 +25,8 @@ public final class PermissionText {
     }
 
     /**
-     * Like {@link #range}, and adds the prefix if the range covers exactly the keys with one
-     * prefix.
+     * Formats a range like {@link #range}, and adds the prefix if the range covers exactly the keys
+     * with one prefix.
      */
     static String rangeOrPrefix(ByteString key, ByteString end) {
         boolean isPrefix = !key.isEmpty() && end.equals(KeyBytes.prefixEnd(key));

@@ -44,12 +44,17 @@ public abstract class Printer {
         return new ToolFailure(ToolFailure.BAD_FEATURE, format + " not supported as output format");
     }
 
-    /** Prints a response of any type. Formats that can do so, such as JSON, override this. */
+    /**
+     * Prints a response of any type. By default, this fails as unsupported; JSON and protobuf
+     * override it.
+     */
     void message(Message response) throws ToolFailure {
         throw unsupported();
     }
 
-    /** A response with only a header. Simple output prints the sentence instead. */
+    /**
+     * Prints a response that has only a header. The simple format prints {@code sentence} instead.
+     */
     public void sentence(Message response, String sentence) throws ToolFailure {
         message(response);
     }
@@ -70,7 +75,7 @@ public abstract class Printer {
         message(response);
     }
 
-    /** A response of a watch, including the one that cancels it. */
+    /** Prints a response of a watch, which may be the one that cancels it. */
     public void watch(WatchResponse response) throws ToolFailure {
         message(response);
     }
@@ -96,7 +101,7 @@ public abstract class Printer {
         throw unsupported();
     }
 
-    /** A lease that can no longer be renewed. Only simple output mentions it. */
+    /** Reports that a lease can no longer be renewed. Only the simple format prints anything. */
     public void leaseEnded(long lease) {}
 
     public void memberList(MemberListResponse response) throws ToolFailure {
@@ -144,11 +149,18 @@ public abstract class Printer {
         message(response);
     }
 
+    /**
+     * Prints the response to a step of a downgrade: {@code validate}, {@code enable} or {@code
+     * cancel}.
+     */
     public void downgrade(String step, DowngradeResponse response) throws ToolFailure {
         message(response);
     }
 
-    /** The end of an upgrade to {@code target}. The response has the version from before. */
+    /**
+     * Prints the result of raising the cluster version to {@code target}. An upgrade uses the
+     * Downgrade call too, and its response has the version from before.
+     */
     public void upgrade(String target, DowngradeResponse response) throws ToolFailure {
         message(response);
     }

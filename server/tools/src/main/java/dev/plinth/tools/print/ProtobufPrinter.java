@@ -9,8 +9,8 @@ import dev.plinth.api.etcdserverpb.WatchResponse;
 import dev.plinth.cli.Console;
 
 /**
- * Prints the encoded response without a newline. For responses about leases it prints only the
- * header, like etcdctl.
+ * Prints the responses of {@code ctl} for {@code --write-out=protobuf}: the encoded message,
+ * without a newline. For responses about leases it prints only the header, like etcdctl.
  */
 final class ProtobufPrinter extends Printer {
     private final Console console;
@@ -27,6 +27,7 @@ final class ProtobufPrinter extends Printer {
 
     @Override
     public void watch(WatchResponse response) {
+        // etcdctl leaves out these fields.
         message(response.toBuilder().clearWatchId().clearCancelReason().clearFragment().build());
     }
 

@@ -84,7 +84,10 @@ final class Rows {
         return row;
     }
 
-    /** Servers before 3.6 do not report their storage version. For 3.5 we know it. */
+    /**
+     * Returns the storage version. Servers before 3.6 do not report one, but that of 3.5 is always
+     * 3.5.0.
+     */
     private static String storageVersion(StatusResponse status) {
         boolean isUnreported =
                 status.getStorageVersion().isEmpty() && status.getVersion().startsWith("3.5.");

@@ -79,7 +79,7 @@ final class SimplePrinter extends Printer {
         }
     }
 
-    private void pair(KeyValue pair) {
+    private void printKeyValue(KeyValue pair) {
         if (!isValueOnly) {
             bytesLine(pair.getKey());
         }
@@ -88,21 +88,21 @@ final class SimplePrinter extends Printer {
 
     @Override
     public void range(RangeResponse response) {
-        response.getKvsList().forEach(this::pair);
+        response.getKvsList().forEach(this::printKeyValue);
     }
 
     @Override
     public void put(PutResponse response) {
         console.println("OK");
         if (response.hasPrevKv()) {
-            pair(response.getPrevKv());
+            printKeyValue(response.getPrevKv());
         }
     }
 
     @Override
     public void delete(DeleteRangeResponse response) {
         console.println(Long.toString(response.getDeleted()));
-        response.getPrevKvsList().forEach(this::pair);
+        response.getPrevKvsList().forEach(this::printKeyValue);
     }
 
     @Override
@@ -125,9 +125,9 @@ final class SimplePrinter extends Printer {
         for (Event event : response.getEventsList()) {
             console.println(event.getType().name());
             if (event.hasPrevKv()) {
-                pair(event.getPrevKv());
+                printKeyValue(event.getPrevKv());
             }
-            pair(event.getKv());
+            printKeyValue(event.getKv());
         }
     }
 
@@ -195,42 +195,44 @@ final class SimplePrinter extends Printer {
 
     // ---------------------------------------------------------------- members and endpoints
 
-    private void rows(List<List<String>> rows) {
+    private void printRows(List<List<String>> rows) {
         rows.forEach(row -> console.println(String.join(", ", row)));
     }
 
     @Override
     public void memberList(MemberListResponse response) {
-        rows(response.getMembersList().stream().map(Rows::member).toList());
+        printRows(response.getMembersList().stream().map(Rows::member).toList());
     }
 
     @Override
     public void memberAdd(MemberAddResponse response) {
         String role = response.getMember().getIsLearner() ? " as learner" : "";
-        member(response.getMember().getID(), "added" + role + " to", response.getHeader());
+        printMemberChange(
+                response.getMember().getID(), "added" + role + " to", response.getHeader());
     }
 
     @Override
     public void memberRemove(long id, MemberRemoveResponse response) {
-        member(id, "removed from", response.getHeader());
+        printMemberChange(id, "removed from", response.getHeader());
     }
 
     @Override
     public void memberUpdate(long id, MemberUpdateResponse response) {
-        member(id, "updated in", response.getHeader());
+        printMemberChange(id, "updated in", response.getHeader());
     }
 
     @Override
     public void memberPromote(long id, MemberPromoteResponse response) {
-        member(id, "promoted in", response.getHeader());
+        printMemberChange(id, "promoted in", response.getHeader());
     }
 
-    private void member(long id, String verb, ResponseHeader header) {
+    private void printMemberChange(long id, String verb, ResponseHeader header) {
         console.println("Member %16x %s cluster %16x".formatted(id, verb, header.getClusterId()));
     }
 
     @Override
     public void endpointHealth(List<EndpointHealth> responses) {
+        // These are etcdctl's texts. They speak of a proposal, although the check is a read.
         for (EndpointHealth health : responses) {
             if (health.error().isEmpty()) {
                 console.println(
@@ -248,12 +250,12 @@ final class SimplePrinter extends Printer {
 
     @Override
     public void endpointStatus(List<EndpointStatus> responses) {
-        rows(responses.stream().map(Rows::status).toList());
+        printRows(responses.stream().map(Rows::status).toList());
     }
 
     @Override
     public void endpointHash(List<EndpointHash> responses) {
-        rows(responses.stream().map(Rows::hash).toList());
+        printRows(responses.stream().map(Rows::hash).toList());
     }
 
     @Override
@@ -310,11 +312,12 @@ final class SimplePrinter extends Printer {
     @Override
     public void roleGet(String role, AuthRoleGetResponse response) {
         console.println("Role " + role);
-        permissions("KV Read:", Permission.Type.READ, response.getPermList());
-        permissions("KV Write:", Permission.Type.WRITE, response.getPermList());
+        printPermissions("KV Read:", Permission.Type.READ, response.getPermList());
+        printPermissions("KV Write:", Permission.Type.WRITE, response.getPermList());
     }
 
-    private void permissions(String title, Permission.Type type, List<Permission> permissions) {
+    private void printPermissions(
+            String title, Permission.Type type, List<Permission> permissions) {
         console.println(title);
         for (Permission each : permissions) {
             if (each.getPermType() == type || each.getPermType() == Permission.Type.READWRITE) {

@@ -8,8 +8,8 @@ public final class Table {
     private Table() {}
 
     /**
-     * Draws the table, with no rows just its header. Headers are drawn in upper case, with spaces
-     * instead of underscores.
+     * Returns the table as text. Without rows, it still has its header. Headers are drawn in upper
+     * case, with spaces instead of underscores.
      */
     public static String draw(List<String> headers, List<List<String>> rows) {
         int[] widths = new int[headers.size()];
@@ -20,18 +20,18 @@ public final class Table {
             }
         }
         StringBuilder table = new StringBuilder();
-        rule(table, widths, "┌", "┬", "┐");
+        appendBorder(table, widths, "┌", "┬", "┐");
         for (int i = 0; i < widths.length; i++) {
             String title = headers.get(i).toUpperCase(Locale.ROOT).replace('_', ' ');
-            int free = widths[i] - width(title);
+            int padding = widths[i] - width(title);
             table.append("│ ")
-                    .append(" ".repeat(free / 2))
+                    .append(" ".repeat(padding / 2))
                     .append(title)
-                    .append(" ".repeat(free - free / 2))
+                    .append(" ".repeat(padding - padding / 2))
                     .append(' ');
         }
         table.append("│\n");
-        rule(table, widths, "├", "┼", "┤");
+        appendBorder(table, widths, "├", "┼", "┤");
         for (List<String> row : rows) {
             for (int i = 0; i < widths.length; i++) {
                 String cell = row.get(i);
@@ -42,7 +42,7 @@ public final class Table {
             }
             table.append("│\n");
         }
-        rule(table, widths, "└", "┴", "┘");
+        appendBorder(table, widths, "└", "┴", "┘");
         return table.toString();
     }
 
@@ -50,7 +50,7 @@ public final class Table {
         return text.codePointCount(0, text.length());
     }
 
-    private static void rule(
+    private static void appendBorder(
             StringBuilder table, int[] widths, String left, String middle, String right) {
         String corner = left;
         for (int width : widths) {

@@ -19,10 +19,10 @@ public final class InputLines {
     }
 
     /**
-     * The next line without its line ending; null at the end. The last line does not need a
-     * newline. A byte order mark before the first line is dropped.
+     * Returns the next line without its line ending, or null at the end of the input. The last line
+     * does not need a newline. A byte order mark before the first line is dropped.
      *
-     * @throws IOException also if the input is UTF-16
+     * @throws IOException if reading fails, or the input begins with the byte order mark of UTF-16
      */
     public @Nullable String next() throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
@@ -49,7 +49,7 @@ public final class InputLines {
         return mark == 0xFFFE || mark == 0xFEFF;
     }
 
-    /** The number of the last line that was read, from 1. */
+    /** Returns the number of the last line that was read. The first line is 1. */
     public int number() {
         return number;
     }

@@ -25,7 +25,7 @@ public final class SnapshotFile implements AutoCloseable {
     /**
      * Creates the file {@code NAME.part}, which only its owner may read.
      *
-     * @param directory base of a relative name
+     * @param directory the directory against which a relative name is resolved
      */
     public SnapshotFile(Path directory, String name) throws IOException {
         this.name = name;
@@ -46,7 +46,7 @@ public final class SnapshotFile implements AutoCloseable {
                     "could not open %s.part (%s)".formatted(name, FileErrors.text("open", part, e)),
                     e);
         }
-        // For a signal, which skips close().
+        // Also remove the file if a signal ends the process, which skips close().
         part.toFile().deleteOnExit();
     }
 
@@ -71,23 +71,24 @@ public final class SnapshotFile implements AutoCloseable {
     }
 
     private void finishAs(String target) throws IOException {
-        Path whole = directory.resolve(target);
+        Path finished = directory.resolve(target);
         channel.force(true);
         try {
-            Files.move(part, whole, StandardCopyOption.ATOMIC_MOVE);
+            Files.move(part, finished, StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
             throw new IOException(
                     "could not rename %s to %s (%s)"
                             .formatted(name + ".part", target, FileErrors.text("rename", part, e)),
                     e);
         }
-        Path folder = whole.toAbsolutePath().getParent();
+        Path folder = finished.toAbsolutePath().getParent();
         if (folder != null) {
             try (FileChannel parent = FileChannel.open(folder, StandardOpenOption.READ)) {
                 parent.force(true);
             } catch (AccessDeniedException _) {
-                // We may not read the folder. LinuxDisk can still sync it, but is only the second
-                // choice, because its native calls start slowly.
+                // This user has no permission to read the folder. LinuxDisk can still sync it, but
+                // is
+                // only the second choice, because its native calls start slowly.
                 new LinuxDisk().syncDirectory(folder);
             }
         }

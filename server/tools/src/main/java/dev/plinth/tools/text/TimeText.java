@@ -17,31 +17,49 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a point in time as people write or paste it: RFC 3339, the output of {@code date}, of Go,
- * git and systemd, seconds since 1970, or a distance such as {@code 5m ago}.
+ * Reads a point in time as people write or paste it: RFC 3339, the times that {@code date}, Go, git
+ * and systemd print, seconds since 1970, or a relative time such as {@code 5m ago}.
  *
  * <p>It never guesses, because the result chooses the state that a restore gives. So a time needs
  * its zone, and a date such as {@code 01/02/2026} is refused.
  */
 public final class TimeText {
-    private static final String FORMS =
+    private static final String FORMS_ADVICE =
             "write it like 2026-12-24T18:00:00Z, like the output of date -R, or like \"5m ago\"";
 
+    /** Matches seconds since 1970 (group 1), or milliseconds since then (group 2). */
     private static final Pattern EPOCH = Pattern.compile("@?(\\d{10}(?:\\.\\d{1,9})?)|@?(\\d{13})");
+
+    /**
+     * Matches the next number and unit of a relative time, such as {@code 5m} or {@code an hour}.
+     */
     private static final Pattern AMOUNT =
             pattern("\\G(\\d{1,9}(?:\\.\\d{1,9})?|an? )\\s*([a-z]+)(?:[\\s,]+and)?[\\s,]*");
+
     private static final Pattern DATE = pattern("(\\d{4})[-/](\\d\\d?)[-/](\\d\\d?)[T_]?");
+
+    /**
+     * Matches a time of day. Its groups are hour, minute, second, fraction, and the A or P of AM or
+     * PM.
+     */
     private static final Pattern TIME =
             pattern(
                     "(?<![-+\\d])(\\d\\d?):(\\d\\d)(?::(\\d\\d)(?:[.,](\\d{1,9}))?)?"
                             + "(?:\\s*([ap])\\.?m\\b\\.?)?");
+
+    /** Matches an offset from UTC. Its groups are sign, hours and minutes. */
     private static final Pattern OFFSET =
             pattern("(?<![\\w/])(?:UTC|GMT)?([-+])(\\d\\d?)(?::?(\\d\\d))?\\b");
 
-    /** What Go, Java and JavaScript print behind a complete time. */
+    /**
+     * Matches what Go, Java and JavaScript print behind a complete time, such as {@code m=+0.5} or
+     * {@code [Europe/Berlin]}. It is ignored.
+     */
     private static final Pattern REMARK = pattern("\\s*(m=[-+][\\d.]+|\\[.*]|\\(.*\\))$");
 
-    private String rest;
+    /** The text without the parts that {@link #take} has removed. */
+    private String unparsed;
+
     private @Nullable Integer year;
     private @Nullable Month month;
     private @Nullable Integer day;
@@ -50,17 +68,18 @@ public final class TimeText {
     private @Nullable String zoneName;
 
     private TimeText(String text) {
-        rest = text;
+        unparsed = text;
     }
 
     /**
      * Parses a point in time.
      *
-     * @param now what {@code ago} and {@code yesterday} refer to
-     * @param machine this machine's zone, which says what {@code CST} means if it has that name
+     * @param now the time that {@code ago} and {@code yesterday} refer to
+     * @param machineZone this machine's zone, which decides what an ambiguous abbreviation such as
+     *     {@code CST} means, if the zone uses it
      * @throws IllegalArgumentException with the cause, and how to write the time instead
      */
-    public static Instant parse(String text, Instant now, ZoneId machine) {
+    public static Instant parse(String text, Instant now, ZoneId machineZone) {
         // Some locales put a no-break space before AM and PM.
         String plain = text.replaceAll("[\\s\\p{Z}]+", " ").strip();
         try {
@@ -73,7 +92,7 @@ public final class TimeText {
             }
             Long millisAgo = millisAgo(plain.toLowerCase(Locale.ROOT));
             return millisAgo == null
-                    ? new TimeText(plain).absolute(now, machine)
+                    ? new TimeText(plain).parseAbsolute(now, machineZone)
                     : now.minusMillis(millisAgo);
         } catch (DateTimeException | ArithmeticException e) {
             throw new IllegalArgumentException("there is no such time: " + e.getMessage(), e);
@@ -93,6 +112,7 @@ public final class TimeText {
         BigDecimal millis = BigDecimal.ZERO;
         int end = 0;
         while (amount.find() && unitMillis(amount.group(2)) > 0) {
+            // "a" and "an" mean 1.
             String number = amount.group(1).startsWith("a") ? "1" : amount.group(1);
             BigDecimal unit = BigDecimal.valueOf(unitMillis(amount.group(2)));
             millis = millis.add(new BigDecimal(number).multiply(unit));
@@ -108,7 +128,7 @@ public final class TimeText {
         return null;
     }
 
-    /** 0 if the word is not a unit. */
+    /** Returns the length of a unit in milliseconds; 0 if the word is not a unit. */
     private static long unitMillis(String word) {
         return switch (word) {
             case "ms" -> 1;
@@ -122,7 +142,7 @@ public final class TimeText {
     }
 
     /** Parses a date and a time. Their parts differ in shape, so they may come in any order. */
-    private Instant absolute(Instant now, ZoneId machine) {
+    private Instant parseAbsolute(Instant now, ZoneId machineZone) {
         take(REMARK);
         MatchResult date = take(DATE);
         if (date != null) {
@@ -130,29 +150,30 @@ public final class TimeText {
             month = Month.of(number(date, 2));
             day = number(date, 3);
         }
-        LocalTime time = time();
-        ZoneOffset offset = offset();
-        for (String word : rest.split("[ ,]+", -1)) {
+        LocalTime time = takeTime();
+        ZoneOffset offset = takeOffset();
+        for (String word : unparsed.split("[ ,]+", -1)) {
             if (!word.isEmpty() && !readWord(word.replaceFirst("\\.$", ""))) {
-                throw new IllegalArgumentException("\"" + word + "\" is not understood; " + FORMS);
+                throw new IllegalArgumentException(
+                        "\"" + word + "\" is not understood; " + FORMS_ADVICE);
             }
         }
         if (offset != null) {
             return date(now, offset).atTime(time).toInstant(offset);
         }
         if (zoneName == null) {
-            LocalDateTime local = date(now, machine).atTime(time);
-            throw new IllegalArgumentException(ZoneNames.missing(local, machine));
+            LocalDateTime local = date(now, machineZone).atTime(time);
+            throw new IllegalArgumentException(ZoneNames.missing(local, machineZone));
         }
-        ZoneId zone = ZoneNames.zone(zoneName, machine);
+        ZoneId zone = ZoneNames.zone(zoneName, machineZone);
         LocalDateTime local = date(now, zone).atTime(time);
         return local.toInstant(ZoneNames.onlyOffset(zone, local));
     }
 
-    private LocalTime time() {
+    private LocalTime takeTime() {
         MatchResult time = take(TIME);
         if (time == null) {
-            throw new IllegalArgumentException("it has no time of day; " + FORMS);
+            throw new IllegalArgumentException("it has no time of day; " + FORMS_ADVICE);
         }
         int hour = number(time, 1);
         if (time.group(5) != null) {
@@ -166,7 +187,7 @@ public final class TimeText {
         return LocalTime.of(hour, number(time, 2), number(time, 3), nanos);
     }
 
-    private @Nullable ZoneOffset offset() {
+    private @Nullable ZoneOffset takeOffset() {
         MatchResult offset = take(OFFSET);
         if (offset == null) {
             return null;
@@ -175,16 +196,20 @@ public final class TimeText {
         return ZoneOffset.ofHoursMinutes(sign * number(offset, 2), sign * number(offset, 3));
     }
 
-    /** Returns false if the word means nothing, or repeats a part. */
+    /**
+     * Stores a word in the field for the part that it names: year, day, month, weekday, days ago or
+     * zone. The word "at" is skipped. Returns false if the word means nothing, or repeats a part.
+     */
     private boolean readWord(String word) {
         String upper = word.toUpperCase(Locale.ROOT);
         if (year == null && word.matches("\\d{4}")) {
             year = Integer.valueOf(word);
         } else if (day == null && upper.matches("\\d\\d?(ST|ND|RD|TH)?")) {
             day = Integer.valueOf(word.replaceAll("\\D", ""));
-        } else if (month == null && named(Month.values(), upper) instanceof Month found) {
+        } else if (month == null && findByPrefix(Month.values(), upper) instanceof Month found) {
             month = found;
-        } else if (weekday == null && named(DayOfWeek.values(), upper) instanceof DayOfWeek found) {
+        } else if (weekday == null
+                && findByPrefix(DayOfWeek.values(), upper) instanceof DayOfWeek found) {
             weekday = found;
         } else if (daysAgo == null && (upper.equals("TODAY") || upper.equals("YESTERDAY"))) {
             daysAgo = upper.equals("TODAY") ? 0 : 1;
@@ -196,7 +221,7 @@ public final class TimeText {
         return true;
     }
 
-    private static @Nullable Enum<?> named(Enum<?>[] values, String word) {
+    private static @Nullable Enum<?> findByPrefix(Enum<?>[] values, String word) {
         for (Enum<?> value : values) {
             if (word.length() >= 3 && value.name().startsWith(word)) {
                 return value;
@@ -210,7 +235,8 @@ public final class TimeText {
         if (year == null && month == null && day == null) {
             date = LocalDate.ofInstant(now, zone).minusDays(daysAgo == null ? 0 : daysAgo);
         } else if (year == null || month == null || day == null || daysAgo != null) {
-            throw new IllegalArgumentException("a date needs one year, month and day; " + FORMS);
+            throw new IllegalArgumentException(
+                    "a date needs one year, month and day; " + FORMS_ADVICE);
         } else {
             date = LocalDate.of(year, month, day);
         }
@@ -225,13 +251,13 @@ public final class TimeText {
         return day.name().charAt(0) + day.name().substring(1).toLowerCase(Locale.ROOT);
     }
 
-    /** Removes the first match from the text. */
+    /** Removes the first match from {@code unparsed}, and returns it; null if there is none. */
     private @Nullable MatchResult take(Pattern pattern) {
-        Matcher matcher = pattern.matcher(rest);
+        Matcher matcher = pattern.matcher(unparsed);
         if (!matcher.find()) {
             return null;
         }
-        rest = rest.substring(0, matcher.start()) + " " + rest.substring(matcher.end());
+        unparsed = unparsed.substring(0, matcher.start()) + " " + unparsed.substring(matcher.end());
         return matcher.toMatchResult();
     }
 

@@ -33,13 +33,17 @@ public final class Words {
             }
             String inside = line.substring(at + 1, end);
             String unquoted = c == '"' ? unquote(inside) : inside;
+            // A word with a malformed escape stays as it was typed, with its quotes.
             words.add(unquoted == null ? line.substring(at, end + 1) : unquoted);
             at = end + 1;
         }
         return words;
     }
 
-    /** Index of the quote that closes the one at {@code open}; -1 if there is none. */
+    /**
+     * Returns the index of the double quote that closes the one at {@code open}; -1 if there is
+     * none.
+     */
     static int closingQuote(String line, int open) {
         for (int i = open + 1; i < line.length(); i++) {
             if (line.charAt(i) == '\\') {
@@ -70,6 +74,7 @@ public final class Words {
             }
             char kind = inside.charAt(at + 1);
             at += 2;
+            // The second string has the meaning of each escape at the same index.
             int simple = "abfnrtv\\\"'".indexOf(kind);
             if (simple >= 0) {
                 bytes.write("\u0007\b\f\n\r\t\u000B\\\"'".charAt(simple));
@@ -92,6 +97,7 @@ public final class Words {
                 int value =
                         Integer.parseUnsignedInt(
                                 inside.substring(start, start + digits), digits == 3 ? 8 : 16);
+                // Hexadecimal and octal escapes give one byte. The longer ones give a code point.
                 if (digits <= 3) {
                     bytes.write(value);
                 } else {

@@ -4,7 +4,9 @@ import dev.plinth.cli.Console;
 import dev.plinth.report.ProgressBar;
 import java.util.Locale;
 
-/** Shows on the error stream how far a command is and how fast it works, if that is a terminal. */
+/**
+ * Shows a command's progress and speed as a bar on the error stream, if that stream is a terminal.
+ */
 public final class WorkProgress implements AutoCloseable {
     private static final double MIB = 1 << 20;
 
@@ -31,9 +33,9 @@ public final class WorkProgress implements AutoCloseable {
         return new WorkProgress(console, title, MIB, "MiB/s");
     }
 
-    /** For work measured in items. */
+    /** Creates a bar for work that is counted in items, such as keys. */
     public static WorkProgress counting(Console console, String title) {
-        return new WorkProgress(console, title, 1, "/s");
+        return new WorkProgress(console, title, /* unit= */ 1, "/s");
     }
 
     public void update(long done, long total) {

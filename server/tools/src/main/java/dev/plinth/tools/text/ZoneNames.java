@@ -54,17 +54,17 @@ final class ZoneNames {
     }
 
     /**
-     * The zone of a word for which {@link #isZone} holds. An abbreviation with several meanings
-     * only counts if it is that of this machine's zone.
+     * Returns the zone of a word for which {@link #isZone} holds. An abbreviation with several
+     * meanings is only accepted if this machine's zone uses it, and then has that zone's meaning.
      */
-    static ZoneId zone(String word, ZoneId machine) {
+    static ZoneId zone(String word, ZoneId machineZone) {
         String upper = word.toUpperCase(Locale.ROOT);
         String meanings = AMBIGUOUS.get(upper);
         if (meanings == null) {
             ZoneOffset offset = OFFSETS.get(upper);
             return offset == null ? ZoneId.of(word) : offset;
         }
-        TimeZone own = TimeZone.getTimeZone(machine);
+        TimeZone own = TimeZone.getTimeZone(machineZone);
         for (boolean isSummer : new boolean[] {false, true}) {
             if (own.getDisplayName(isSummer, TimeZone.SHORT, Locale.US).equals(upper)) {
                 int millis = own.getRawOffset() + (isSummer ? own.getDSTSavings() : 0);
@@ -92,9 +92,9 @@ final class ZoneNames {
         return offsets.getFirst();
     }
 
-    /** The message for a time without a zone. */
-    static String missing(LocalDateTime time, ZoneId machine) {
-        ZoneOffset own = machine.getRules().getOffset(time);
+    /** Returns the error message for a time without a zone. */
+    static String missing(LocalDateTime time, ZoneId machineZone) {
+        ZoneOffset own = machineZone.getRules().getOffset(time);
         return "it has no time zone; add UTC"
                 + (own.equals(ZoneOffset.UTC)
                         ? ", or an offset such as +01:00"

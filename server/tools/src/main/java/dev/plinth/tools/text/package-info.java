@@ -1,4 +1,7 @@
-/** Converts text and bytes between the terminal and the store. */
+/**
+ * Helpers for the tools' input and output: lines, words and times that users type, progress bars,
+ * and the file of a snapshot that is being saved.
+ */
 @NullMarked
 package dev.plinth.tools.text;
 

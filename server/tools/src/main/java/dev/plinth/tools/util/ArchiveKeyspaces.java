@@ -15,7 +15,8 @@ import java.util.zip.ZipException;
  * Finds the snapshot of each keyspace in the file of {@code snapshot save --all-stores}, for a
  * restore of the whole cluster.
  *
- * @param fromFlags the file, as the operator has named it
+ * @param fromFlags the name of the file as the operator gave it. Messages suggest it as the value
+ *     of {@code --from}
  */
 record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements KeyspaceSource {
     /**
@@ -28,6 +29,7 @@ record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements Ke
     @Override
     public Part find(Keyspace keyspace) throws LackingException {
         SnapshotArchive.Saved saved = archive.keyspace(keyspace.name());
+        // isSame also accepts the IDs that a keyspace had before or after a restore.
         if (saved == null || !Lineage.isSame(saved.clusterId(), keyspace.clusterId())) {
             throw new LackingException(
                     saved == null
@@ -44,13 +46,14 @@ record ArchiveKeyspaces(SnapshotArchive archive, String fromFlags) implements Ke
             @Override
             public State writeTo(Path database) throws IOException, LackingException {
                 try {
-                    // Only the hash tells a keyspace that could not be saved from an empty one.
+                    // Always check the hash: the entry of a keyspace that could not be saved is
+                    // incomplete, and only the hash shows that.
                     SnapshotCopy.copy(
                             archive.zip(),
                             saved.entry(),
                             database,
                             /* skipsCheck= */ false,
-                            _ -> {});
+                            /* progress= */ _ -> {});
                     return state;
                 } catch (ToolFailure
                         | ZipException

@@ -27,8 +27,8 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
                         "backup <subcommand>",
                         "Reads the continuous backup of --backup-url (not a command of etcdutl)")
                 .add(
-                        reading(get(), BackupSource.GOAL_FLAGS, this::runGet),
-                        reading(
+                        withOpenBackup(getCommand(), BackupSource.GOAL_FLAGS, this::runGet),
+                        withOpenBackup(
                                 new Command("list", "Lists the periods that can be restored")
                                         .arguments(ArgumentCount.exactly(0)),
                                 List.of(
@@ -36,11 +36,11 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
                                                 "sizes",
                                                 "list the space that each store takes instead, including deleted keyspaces")),
                                 new BackupSurvey(context.console())::list),
-                        reading(
+                        withOpenBackup(
                                 BackupRestore.command(),
                                 BackupSource.GOAL_FLAGS,
                                 new BackupRestore(context)::run),
-                        reading(
+                        withOpenBackup(
                                 new Command("verify", "Reads every object and reports damage")
                                         .arguments(ArgumentCount.exactly(0)),
                                 List.of(),
@@ -55,15 +55,15 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
      * Gives a subcommand the flags that locate the backup, and an action that runs while the backup
      * is open.
      */
-    private Command reading(Command command, List<Flag> more, Action action) {
+    private Command withOpenBackup(Command command, List<Flag> extraFlags, Action action) {
         return command.flags(BackupSource.FLAGS.toArray(Flag[]::new))
-                .flags(more.toArray(Flag[]::new))
+                .flags(extraFlags.toArray(Flag[]::new))
                 .does(flags ->
                         BackupSource.use(
                                 context, environment, flags, source -> action.run(source, flags)));
     }
 
-    private static Command get() {
+    private static Command getCommand() {
         return new Command("get <key>", "Prints keys as they were at a revision or time")
                 .arguments(ArgumentCount.exactly(1))
                 .flags(
@@ -83,6 +83,7 @@ record BackupCommands(UtilContext context, Map<String, String> environment) {
         KeyCollector keys =
                 new KeyCollector(
                         RawText.encode(flags.arguments().getFirst()), flags.isOn("prefix"));
+        // The replay fills keys, and returns the state at which it has stopped.
         Moment reached = source.replay(keys);
         RangeResponse.Builder response =
                 RangeResponse.newBuilder()

@@ -72,17 +72,21 @@ record BackupRestore(UtilContext context) {
                 context.disk(),
                 output,
                 "Without --output, this command restores all stores; --from URL/keyspaces/NAME gives the file of one");
+        // Warn if the restored state knows no keyspaces, although the backup has some.
         if (Catalog.EMPTY.equals(MissingKeyspaces.catalogOf(context.disk(), output))) {
             RestoredAccess.beforeKeyspaces("the backup", source.archive().keyspaces())
                     .forEach(context.console()::error);
         }
     }
 
+    /**
+     * Builds the database of the main store, and returns its state and the source of the keyspaces.
+     */
     private SnapshotRestore.Written writeMain(BackupSource source, ParsedFlags flags, Path database)
             throws IOException, ToolFailure {
         Moment reached = build(source, database);
         if (source.isNewest()) {
-            requireNotLate(source, RestoredCluster.of(flags), database);
+            refuseLateFounder(source, RestoredCluster.of(flags), database);
         }
         return new SnapshotRestore.Written(
                 new KeyspaceSource.State(
@@ -93,14 +97,15 @@ record BackupRestore(UtilContext context) {
     }
 
     /**
-     * Throws if the newest state comes from a restored cluster that this member was meant to found.
-     * The members that were restored first may already run and add to the backup, but all members
-     * must begin with the same state. The sign is that the newest state lists this member as one
-     * that has never started.
+     * Throws if other members of the new cluster were restored earlier, and have already added to
+     * the backup. All members must begin with the same state, so this one must then not take the
+     * newest. The sign is that the newest state lists this member without client URLs, which means
+     * that it has never started. A history is the part of the backup without gaps; the restored
+     * cluster has begun a new one.
      */
-    private void requireNotLate(BackupSource source, RestoredCluster cluster, Path database)
+    private void refuseLateFounder(BackupSource source, RestoredCluster cluster, Path database)
             throws IOException, ToolFailure {
-        List<HistoryChoice.Extent> histories = source.choice().named("");
+        List<HistoryChoice.Extent> histories = source.choice().named(/* name= */ "");
         ClusterMember self;
         try (Backend backend =
                 Backend.open(
@@ -147,13 +152,15 @@ record BackupRestore(UtilContext context) {
         if (Files.exists(output)) {
             throw ToolFailure.error("--output: " + output + " exists");
         }
+        // This is the parent folder.
         Path folder = output.resolveSibling("");
         if (!Files.isDirectory(folder)) {
             throw ToolFailure.error("--output: there is no directory " + folder);
         }
         Path scratch = Files.createTempDirectory(folder, output.getFileName() + ".part");
         Path database = scratch.resolve("db");
-        // For a signal, which skips the block below. The JVM deletes in reverse order.
+        // Also remove both if a signal ends the process, which skips the finally block. The JVM
+        // deletes in reverse order, so the file goes before its folder.
         scratch.toFile().deleteOnExit();
         database.toFile().deleteOnExit();
         try {

@@ -34,7 +34,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The continuous backup that a command's flags name, opened for reading. It chooses the history and
- * the moment that the flags ask for, replays the backup up to there, and shows the progress.
+ * the moment that the flags ask for, replays the backup up to there, and shows the progress. A
+ * history is a part of the backup without gaps, and a moment is the state of the store after one
+ * log entry.
  */
 final class BackupSource implements BackupReplay.Observer {
     /** The flags that say where the backup is. */
@@ -63,10 +65,16 @@ final class BackupSource implements BackupReplay.Observer {
     private final Clock clock;
     private final ParsedFlags flags;
     private final Target target;
-    private final Function<Target, Archive> archives;
+
+    /**
+     * Opens a folder of the backup's target, such as that of a keyspace, with the keys from {@code
+     * --key-file}.
+     */
+    private final Function<Target, Archive> archiveOpener;
+
     private final Archive archive;
     private final WorkProgress progress;
-    private final ProgressLines lines;
+    private final ProgressLines progressLines;
     private @Nullable HistoryChoice choice;
     private @Nullable RestoreGoal goal;
 
@@ -80,16 +88,16 @@ final class BackupSource implements BackupReplay.Observer {
             UtilContext context,
             ParsedFlags flags,
             Target target,
-            Function<Target, Archive> archives,
+            Function<Target, Archive> archiveOpener,
             WorkProgress progress) {
         this.console = context.console();
         this.clock = context.clock();
         this.flags = flags;
         this.target = target;
-        this.archives = archives;
-        this.archive = archives.apply(target);
+        this.archiveOpener = archiveOpener;
+        this.archive = archiveOpener.apply(target);
         this.progress = progress;
-        this.lines = new ProgressLines(console, clock, "the backup");
+        this.progressLines = new ProgressLines(console, clock, "the backup");
     }
 
     /** Opens the backup for the duration of some work. */
@@ -109,17 +117,18 @@ final class BackupSource implements BackupReplay.Observer {
             String url,
             Work work)
             throws ToolFailure {
-        String blamed = "--from: ";
+        // The prefix changes with each step, so that an error names the flag that has caused it.
+        String errorPrefix = "--from: ";
         try {
             Libraries libraries = Libraries.load();
             try (Target target =
                             BackupUrl.open(url, environment, libraries, FileTarget.Reserve.NONE);
                     WorkProgress progress = WorkProgress.counting(context.console(), "objects")) {
-                blamed = "--key-file: ";
+                errorPrefix = "--key-file: ";
                 String keyFile = flags.text("key-file");
                 KeyFile keys =
                         keyFile.isEmpty() ? null : KeyFile.read(context.path(keyFile), libraries);
-                blamed = "";
+                errorPrefix = "";
                 BackupSource source =
                         new BackupSource(
                                 context,
@@ -131,17 +140,19 @@ final class BackupSource implements BackupReplay.Observer {
                 work.run(source);
             }
         } catch (IOException | DatabaseException | StoreCorruptedException e) {
-            throw failure(blamed, e);
+            throw failure(errorPrefix, e);
         }
     }
 
     /**
      * Converts an error, and replaces control characters, because the message may come from an S3
-     * server. {@code blamed} names the flag at fault, or is empty.
+     * server.
+     *
+     * @param errorPrefix names the flag at fault, or is empty
      */
-    private static ToolFailure failure(String blamed, Exception error) {
+    private static ToolFailure failure(String errorPrefix, Exception error) {
         return ToolFailure.error(
-                blamed + Failures.text(error).replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
+                errorPrefix + Failures.text(error).replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
     }
 
     Archive archive() {
@@ -164,9 +175,13 @@ final class BackupSource implements BackupReplay.Observer {
         mayBeIdle = false;
     }
 
-    /** Replays the backup up to the moment that the flags choose, and says which one that is. */
+    /**
+     * Replays the backup up to the moment that the flags choose, prints which one that is, and
+     * returns it.
+     */
     Moment replay(BackupReplay.Receiver receiver) throws IOException, ToolFailure {
         RestoreGoal wanted = goal();
+        // A time after the end of an idle keyspace's backup is fine, unless it is in the future.
         boolean acceptsEnd = mayBeIdle && wanted.millis() <= clock.wallMillis();
         if (acceptsEnd) {
             choice().allowIdleEnd();
@@ -205,11 +220,11 @@ final class BackupSource implements BackupReplay.Observer {
                 clock,
                 console,
                 target,
-                archives,
+                archiveOpener,
                 wanted,
                 reached,
                 BackupKeyspaces.gapEndMillis(choice(), goal(), reached),
-                shownUrl()
+                /* fromFlags= */ shownUrl()
                         + (keyFile.isEmpty() ? "" : " --key-file " + keyFile)
                         + " [--to-revision REVISION] [--history HISTORY]");
     }
@@ -266,7 +281,7 @@ final class BackupSource implements BackupReplay.Observer {
     public void progress(long done, long total) {
         progress.update(done, total);
         if (!console.isErrorTerminal()) {
-            lines.update(done, total);
+            progressLines.update(done, total);
         }
     }
 

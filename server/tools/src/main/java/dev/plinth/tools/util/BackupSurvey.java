@@ -21,10 +21,12 @@ import java.util.List;
 
 /**
  * Runs {@code plinth util backup list}, which shows the periods that a continuous backup can
- * restore, and {@code backup verify}, which also reads and checks every object.
+ * restore, and {@code backup verify}, which also reads and checks every object. A backup consists
+ * of histories, each of which is a series of full copies and changes without a gap.
  */
 record BackupSurvey(Console console) {
-    static final String FOR_ONE = "For one of them, add /keyspaces/NAME to the path of --from.";
+    static final String ONE_KEYSPACE_ADVICE =
+            "For one of them, add /keyspaces/NAME to the path of --from.";
 
     private static final List<String> HEADERS =
             List.of(
@@ -37,7 +39,8 @@ record BackupSurvey(Console console) {
                     "size",
                     "cluster");
 
-    private record Found(Extent extent, ContentCheck check, HistorySummary survey) {}
+    /** One history, with the result of checking its objects and the periods that it can restore. */
+    private record Found(Extent extent, ContentCheck check, HistorySummary summary) {}
 
     private record Size(String store, long bytes) {}
 
@@ -46,7 +49,7 @@ record BackupSurvey(Console console) {
             showSizes(source.archive(), flags);
             return;
         }
-        var _ = show(source, flags, false);
+        var _ = show(source, flags, /* checksContent= */ false);
         noteKeyspaces(source);
     }
 
@@ -88,26 +91,27 @@ record BackupSurvey(Console console) {
                     "Note: this covers only the main store, and leaves out "
                             + count
                             + (count == 1 ? " keyspace. " : " keyspaces. ")
-                            + FOR_ONE);
+                            + ONE_KEYSPACE_ADVICE);
         }
     }
 
     void verify(BackupSource source, ParsedFlags flags) throws IOException, ToolFailure {
-        List<Found> all = show(source, flags, true);
+        List<Found> all = show(source, flags, /* checksContent= */ true);
         List<String> faulty = List.of();
         if (flags.text("history").isEmpty()) {
             faulty = new KeyspaceVerifier(source, console).run();
         } else {
             noteKeyspaces(source);
         }
-        if (all.stream().anyMatch(each -> !each.survey().problems().isEmpty())) {
+        if (all.stream().anyMatch(each -> !each.summary().problems().isEmpty())) {
             throw ToolFailure.error("the backup is damaged; the list shows what can be restored");
         }
+        // An object is locked if it is intact, but needs another key.
         if (all.stream().anyMatch(each -> !each.check().locked().isEmpty())) {
             throw ToolFailure.error(
                     "all checksums are right, but some objects cannot be verified or restored without their key");
         }
-        if (all.stream().allMatch(each -> each.survey().spans().isEmpty())) {
+        if (all.stream().allMatch(each -> each.summary().spans().isEmpty())) {
             throw ToolFailure.error("the backup has no complete copy yet");
         }
         if (!faulty.isEmpty()) {
@@ -118,17 +122,17 @@ record BackupSurvey(Console console) {
     }
 
     /**
-     * Prints the histories of the backup and their problems. With {@code reads}, it reads and
-     * checks all their objects first.
+     * Prints the histories of the backup and their problems. With {@code checksContent}, it reads
+     * and checks all their objects first.
      */
-    private List<Found> show(BackupSource source, ParsedFlags flags, boolean reads)
+    private List<Found> show(BackupSource source, ParsedFlags flags, boolean checksContent)
             throws IOException, ToolFailure {
         boolean isJson = isJson(flags);
         List<Extent> extents = source.choice().named(flags.text("history"));
         List<Found> all = new ArrayList<>();
         for (Extent extent : extents) {
             ContentCheck check =
-                    reads
+                    checksContent
                             ? ContentCheck.of(source.archive(), extent.history(), source)
                             : ContentCheck.NONE;
             all.add(
@@ -141,16 +145,18 @@ record BackupSurvey(Console console) {
         console.print(isJson ? json(all) : table(all));
         console.flush();
         for (Found each : all) {
-            each.survey().problems().forEach(source::warn);
+            each.summary().problems().forEach(source::warn);
             each.check().locked().values().stream().limit(1).forEach(source::warn);
         }
-        List<Extent> open = source.choice().open(extents);
-        for (Extent extent : open) {
+        // A history is open if no later one has followed it. Its first() is null until it has a
+        // complete copy.
+        List<Extent> latest = source.choice().open(extents);
+        for (Extent extent : latest) {
             if (extent.first() == null) {
                 source.warn("the newest changes cannot be restored yet: " + extent);
             }
         }
-        if (open.size() > 1) {
+        if (latest.size() > 1) {
             source.warn(
                     "more than one cluster may have written to this URL, so a restore may need --history");
         }
@@ -160,8 +166,8 @@ record BackupSurvey(Console console) {
     private static String table(List<Found> all) {
         List<List<String>> rows = new ArrayList<>();
         for (Found found : all) {
-            String size = ByteSizes.text(found.survey().bytes());
-            for (HistorySummary.Span span : found.survey().spans()) {
+            String size = ByteSizes.text(found.summary().bytes());
+            for (HistorySummary.Span span : found.summary().spans()) {
                 rows.add(
                         List.of(
                                 found.extent().name(),
@@ -172,7 +178,7 @@ record BackupSurvey(Console console) {
                                 Integer.toString(span.copies()),
                                 size,
                                 found.extent().cluster()));
-                // The size is that of the whole history.
+                // The size is that of the whole history, so only its first row shows it.
                 size = "";
             }
         }
@@ -182,7 +188,7 @@ record BackupSurvey(Console console) {
     private static String json(List<Found> all) {
         JsonArray spans = new JsonArray();
         for (Found found : all) {
-            for (HistorySummary.Span span : found.survey().spans()) {
+            for (HistorySummary.Span span : found.summary().spans()) {
                 JsonObject one = new JsonObject();
                 one.addProperty("history", found.extent().name());
                 one.addProperty("firstRevision", span.first().revision());
@@ -190,7 +196,7 @@ record BackupSurvey(Console console) {
                 one.addProperty("lastRevision", span.last().revision());
                 one.addProperty("lastTime", span.last().time());
                 one.addProperty("copies", span.copies());
-                one.addProperty("historyBytes", found.survey().bytes());
+                one.addProperty("historyBytes", found.summary().bytes());
                 one.addProperty("cluster", found.extent().cluster());
                 spans.add(one);
             }

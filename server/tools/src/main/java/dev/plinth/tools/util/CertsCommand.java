@@ -75,7 +75,10 @@ record CertsCommand(UtilContext context, Map<String, String> environment) {
         }
     }
 
-    /** As for the server, a configuration file replaces flags and variables. */
+    /**
+     * Reads the server's configuration. As in the server, a configuration file replaces flags and
+     * variables.
+     */
     private ServerConfig config(List<String> words) throws ToolFailure {
         try {
             FlagParser.Result parsed = new FlagParser(FlagTable.standard()).parse(words);
@@ -86,6 +89,7 @@ record CertsCommand(UtilContext context, Map<String, String> environment) {
             FlagValues values = parsed.values();
             String file = values.configFile(environment);
             if (file.isEmpty()) {
+                // This adds the ETCD_ variables to values.
                 var _ = Environment.apply(environment, values);
             } else {
                 values = ConfigFile.read(context.read(file), values.table());

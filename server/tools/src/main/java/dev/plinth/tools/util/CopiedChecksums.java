@@ -25,21 +25,26 @@ import java.util.stream.Stream;
  * is safe, because a database accepts only its own checksums.
  */
 final class CopiedChecksums {
-    private static final Pattern NAME = Pattern.compile(".*(\\.sums\\.[01])(\\..*)?");
+    /**
+     * Matches the name of a checksum file. Group 1 is the suffix that such a file needs beside the
+     * copy.
+     */
+    private static final Pattern CHECKSUM_FILE = Pattern.compile(".*(\\.sums\\.[01])(\\..*)?");
 
     private CopiedChecksums() {}
 
     /** Fails if a page of the copy is damaged. Does nothing if the original has no checksums. */
     static void require(Disk disk, Path original, Path copy) throws IOException, ToolFailure {
-        for (Path file : neighbours(original)) {
-            Matcher name = NAME.matcher(file.getFileName().toString());
+        for (Path file : filesBeside(original)) {
+            Matcher name = CHECKSUM_FILE.matcher(file.getFileName().toString());
             if (!name.matches() || !Files.isRegularFile(file)) {
                 continue;
             }
+            // Put the checksums beside the copy for a moment, where opening it finds them.
             Path beside = copy.resolveSibling(copy.getFileName() + name.group(1));
             try {
                 Files.copy(file, beside);
-                if (check(disk, original, copy, file)) {
+                if (verifyIfMatching(disk, original, copy, file)) {
                     return;
                 }
             } catch (NoSuchFileException _) {
@@ -50,12 +55,13 @@ final class CopiedChecksums {
         }
     }
 
-    private static List<Path> neighbours(Path original) throws IOException {
+    private static List<Path> filesBeside(Path original) throws IOException {
         List<Path> files = new ArrayList<>();
         if (!Files.isRegularFile(original)) {
             return files; // a pipe
         }
-        for (Path place : places(original)) {
+        for (Path place : pathAndLinkTarget(original)) {
+            // resolveSibling("") is the parent folder.
             try (Stream<Path> listed = Files.list(place.resolveSibling(""))) {
                 listed.sorted().forEach(files::add);
             } catch (AccessDeniedException _) {
@@ -69,13 +75,15 @@ final class CopiedChecksums {
      * Returns the file's path, and its target if it is a link. Other paths are not resolved,
      * because that needs access to all folders above them.
      */
-    private static List<Path> places(Path file) throws IOException {
-        Path whole = file.toAbsolutePath();
-        return Files.isSymbolicLink(file) ? List.of(whole, file.toRealPath()) : List.of(whole);
+    private static List<Path> pathAndLinkTarget(Path file) throws IOException {
+        Path absolute = file.toAbsolutePath();
+        return Files.isSymbolicLink(file)
+                ? List.of(absolute, file.toRealPath())
+                : List.of(absolute);
     }
 
     /** Returns whether the checksums belong to the database. Throws if they show a damaged page. */
-    private static boolean check(Disk disk, Path original, Path copy, Path sums)
+    private static boolean verifyIfMatching(Disk disk, Path original, Path copy, Path sums)
             throws ToolFailure {
         try (Database database = Database.open(disk, copy, Options.etcd().withReadOnly(true))) {
             database.requireChecksums();

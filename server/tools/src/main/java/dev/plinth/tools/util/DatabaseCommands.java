@@ -26,6 +26,7 @@ import java.nio.file.Path;
 
 /** The commands {@code defrag} and {@code hashkv}, for the database of a stopped member. */
 record DatabaseCommands(UtilContext context) {
+    /** Returns the path of the database file in a data directory. */
     static Path database(Path data) {
         return data.resolve("member").resolve("snap").resolve("db");
     }
@@ -53,6 +54,7 @@ record DatabaseCommands(UtilContext context) {
         } else {
             try {
                 rewrite(file, flags);
+                // If the directory has keyspaces, print that they were left out.
                 MainStoreNote.ofDirectory(context.dataDir(name), context.console(), "--data-dir");
                 return;
             } catch (DatabaseException | IOException e) {
@@ -114,17 +116,20 @@ record DatabaseCommands(UtilContext context) {
         HashResult result;
         try {
             // Use a copy: opening the store would resume an unfinished compaction and change the
-            // file. Do not require a checksum, since a member's own file has none.
+            // file. Do not require a snapshot's SHA-256, since a member's own file has none.
             Path folder = Files.createTempDirectory(temporaryFolder(file), "hashkv");
             Path copy = folder.resolve("db");
-            // For a signal, which skips the block below. The JVM deletes in reverse order.
+            // Also remove both if a signal ends the process, which skips the finally block. The JVM
+            // deletes in reverse order, so the file goes before its folder.
             folder.toFile().deleteOnExit();
             copy.toFile().deleteOnExit();
             try {
-                SnapshotCopy.copy(file, copy, true, context.console());
+                SnapshotCopy.copy(file, copy, /* skipsCheck= */ true, context.console());
+                // Check the pages of the copy, if the original has page checksums beside it.
                 CopiedChecksums.require(context.disk(), file, copy);
                 result = hash(copy, flags);
             } catch (ToolFailure e) {
+                // Name the user's file in the message, not the copy.
                 throw new ToolFailure(e.code(), e.text().replace(copy.toString(), file.toString()));
             } finally {
                 Files.deleteIfExists(copy);
@@ -133,6 +138,7 @@ record DatabaseCommands(UtilContext context) {
         } catch (IOException e) {
             throw ToolFailure.of(e);
         }
+        // Each value has three names: for a table, for --write-out=fields, and for JSON.
         context.print(
                 flags,
                 new Report()
@@ -176,14 +182,17 @@ record DatabaseCommands(UtilContext context) {
 
     private static String text(MvccException error) {
         return switch (error.reason()) {
-            case COMPACTED -> withoutServer(EtcdError.COMPACTED);
-            case FUTURE_REVISION -> withoutServer(EtcdError.FUTURE_REVISION);
+            case COMPACTED -> withoutServerPrefix(EtcdError.COMPACTED);
+            case FUTURE_REVISION -> withoutServerPrefix(EtcdError.FUTURE_REVISION);
             default -> String.valueOf(error.getMessage());
         };
     }
 
-    /** No server is involved here, so etcdutl leaves out the word {@code etcdserver:}. */
-    private static String withoutServer(EtcdError error) {
+    /**
+     * Returns an error's text without the word {@code etcdserver:}, which etcdutl leaves out
+     * because no server is involved.
+     */
+    private static String withoutServerPrefix(EtcdError error) {
         return error.text().substring(error.text().indexOf(' ') + 1);
     }
 }

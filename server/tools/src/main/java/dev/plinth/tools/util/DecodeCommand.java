@@ -45,9 +45,9 @@ record DecodeCommand(UtilContext context) {
         }
         try {
             if (flags.isOn("batch-process")) {
-                lines(output);
+                decodeLines(output);
             } else {
-                value(input(flags.text("file")), output);
+                printValue(input(flags.text("file")), output);
             }
         } catch (UndecodableException | IOException e) {
             throw ToolFailure.of(e);
@@ -60,13 +60,13 @@ record DecodeCommand(UtilContext context) {
                 : context.read(file);
     }
 
-    /** Drops the newline that {@code get} prints after the value. */
+    /** Drops the newline that {@code ctl get} prints after the value. */
     private static byte[] withoutNewline(byte[] bytes) {
         boolean hasNewline = bytes.length > 0 && bytes[bytes.length - 1] == '\n';
         return hasNewline ? Arrays.copyOf(bytes, bytes.length - 1) : bytes;
     }
 
-    private void value(byte[] value, String output) throws UndecodableException {
+    private void printValue(byte[] value, String output) throws UndecodableException {
         if (output.equals("proto")) {
             context.console().write(KubernetesValue.raw(value));
         } else {
@@ -75,7 +75,7 @@ record DecodeCommand(UtilContext context) {
     }
 
     /** Decodes all lines. It reports those that cannot be decoded, and continues. */
-    private void lines(String output) throws IOException, ToolFailure {
+    private void decodeLines(String output) throws IOException, ToolFailure {
         InputLines lines = new InputLines(context.console().in());
         boolean isFailed = false;
         for (String line = lines.next(); line != null; line = lines.next()) {
@@ -84,7 +84,7 @@ record DecodeCommand(UtilContext context) {
             try {
                 byte[] value = Base64.getDecoder().decode(line.substring(comma + 1).strip());
                 context.console().println(key);
-                value(value, output);
+                printValue(value, output);
             } catch (UndecodableException | IllegalArgumentException e) {
                 context.console().error(key + ": " + e.getMessage());
                 isFailed = true;

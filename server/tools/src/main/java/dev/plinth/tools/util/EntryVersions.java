@@ -25,18 +25,19 @@ import java.util.Map;
  */
 final class EntryVersions {
     /** The release of everything that has no mark. */
-    private static final StorageVersion NONE = new StorageVersion(3, 0);
+    private static final StorageVersion UNMARKED = new StorageVersion(3, 0);
 
     private EntryVersions() {}
 
     /**
-     * The oldest release that can read the log in a folder, which is the newest one that anything
-     * in the log is marked with.
+     * Returns the oldest release that can read the log in a folder. That is the highest mark of
+     * anything in the log.
      *
      * @param progress shows the number of entries read
      */
-    static StorageVersion newest(Disk disk, Path folder, WorkProgress progress) throws IOException {
-        StorageVersion newest = NONE;
+    static StorageVersion requiredByLog(Disk disk, Path folder, WorkProgress progress)
+            throws IOException {
+        StorageVersion newest = UNMARKED;
         List<LogEntry> entries = MemberLog.read(disk, folder).entries();
         long done = 0;
         for (LogEntry logged : entries) {
@@ -82,23 +83,23 @@ final class EntryVersions {
     private static StorageVersion ofValue(Object value) {
         return switch (value) {
             case Message inner -> of(inner);
-            case EnumValueDescriptor name ->
+            case EnumValueDescriptor constant ->
                     max(
                             parse(
-                                    name.getType()
+                                    constant.getType()
                                             .getOptions()
                                             .getExtension(VersionProto.etcdVersionEnum)),
                             parse(
-                                    name.getOptions()
+                                    constant.getOptions()
                                             .getExtension(VersionProto.etcdVersionEnumValue)));
-            default -> NONE;
+            default -> UNMARKED;
         };
     }
 
     private static StorageVersion parse(String mark) {
         int dot = mark.indexOf('.');
         return dot < 0
-                ? NONE
+                ? UNMARKED
                 : new StorageVersion(
                         Integer.parseInt(mark.substring(0, dot)),
                         Integer.parseInt(mark.substring(dot + 1)));

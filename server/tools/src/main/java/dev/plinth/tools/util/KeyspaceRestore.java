@@ -61,9 +61,11 @@ final class KeyspaceRestore {
      * What all members must restore in the same way.
      *
      * @param main the state of the main store
-     * @param bump how far each revision moves ahead
+     * @param bump by how much each store's revision is raised
+     * @param version the cluster version with which the keyspaces' raft groups begin
      */
     record Plan(RestoredCluster cluster, State main, long bump, CompatVersion version) {
+        /** Describes the plan. The new cluster IDs are computed from a hash of this text. */
         private String text() {
             return MemberIds.text(cluster.clusterId()) + " " + main.text() + " " + bump;
         }
@@ -72,21 +74,26 @@ final class KeyspaceRestore {
     /**
      * The result of restoring all keyspaces.
      *
-     * @param successors the new cluster IDs of the restored keyspaces, by their old ones
+     * @param newClusterIdsByOld the new cluster IDs of the restored keyspaces, by their old ones
      * @param clusterId the new cluster ID of the main store
      * @param missing the names of the keyspaces that could not be restored
-     * @param worst the state of the store that is furthest behind its clients
+     * @param furthestBehindClients the state of the store that lacks the most revisions that its
+     *     clients have seen
      */
     record Result(
-            SortedMap<Long, Long> successors, long clusterId, List<String> missing, State worst) {}
+            SortedMap<Long, Long> newClusterIdsByOld,
+            long clusterId,
+            List<String> missing,
+            State furthestBehindClients) {}
 
     /**
      * The result for one keyspace.
      *
-     * @param clusterId its new ID, if it was restored
-     * @param lack why it could not be restored; null if it was
+     * @param clusterId its new cluster ID; {@code NO_ID} if it was not restored
+     * @param whyMissing why it could not be restored; null if it was
      */
-    private record Outcome(Keyspace keyspace, long clusterId, State state, @Nullable String lack) {}
+    private record Outcome(
+            Keyspace keyspace, long clusterId, State state, @Nullable String whyMissing) {}
 
     private final UtilContext context;
     private final KeyspaceSource source;
@@ -94,8 +101,11 @@ final class KeyspaceRestore {
     private final StoppedReplicas replicas;
     private final Path scratch;
 
-    /** The replicas of earlier attempts, by name. It does not change once the threads run. */
-    private final Map<String, List<StoppedReplicas.Found>> earlier = new HashMap<>();
+    /**
+     * The replicas that earlier attempts at this restore have left, by the keyspace's name. The map
+     * does not change once the threads run.
+     */
+    private final Map<String, List<StoppedReplicas.Found>> earlierReplicas = new HashMap<>();
 
     /**
      * Prepares the restore.
@@ -119,7 +129,8 @@ final class KeyspaceRestore {
      * Restores the keyspaces, and prints a line for each.
      *
      * @param skipped the names of the keyspaces to leave out
-     * @throws ToolFailure if the source or the disk fails, which may not happen to other members
+     * @throws ToolFailure if the source or the disk fails. The keyspace is then not just left out,
+     *     because the other members may be able to restore it
      */
     Result run(List<Keyspace> all, List<String> skipped) throws IOException, ToolFailure {
         Set<String> known = all.stream().map(Keyspace::name).collect(Collectors.toSet());
@@ -133,31 +144,36 @@ final class KeyspaceRestore {
         }
         List<Keyspace> chosen =
                 all.stream().filter(each -> !skipped.contains(each.name())).toList();
-        noteEarlier(chosen);
-        SortedMap<Long, Long> successors = new TreeMap<>();
+        keepOnlyEarlierReplicasOf(chosen);
+        SortedMap<Long, Long> newClusterIdsByOld = new TreeMap<>();
         List<String> missing = new ArrayList<>();
-        State worst = plan.main();
+        State furthestBehindClients = plan.main();
         for (Outcome outcome : restoreAll(chosen)) {
-            if (outcome.lack() == null) {
-                successors.put(outcome.keyspace().clusterId(), outcome.clusterId());
-                worst = worst.worse(outcome.state());
+            if (outcome.whyMissing() == null) {
+                newClusterIdsByOld.put(outcome.keyspace().clusterId(), outcome.clusterId());
+                furthestBehindClients = furthestBehindClients.worse(outcome.state());
             } else {
                 missing.add(outcome.keyspace().name());
             }
         }
-        long plainId = plan.cluster().clusterId();
+        long idWithoutKeyspaces = plan.cluster().clusterId();
         return new Result(
-                successors,
-                successors.isEmpty() ? plainId : Lineage.next(plainId, plan.text() + successors),
+                newClusterIdsByOld,
+                newClusterIdsByOld.isEmpty()
+                        ? idWithoutKeyspaces
+                        : Lineage.next(idWithoutKeyspaces, plan.text() + newClusterIdsByOld),
                 missing.stream().sorted().toList(),
-                worst);
+                furthestBehindClients);
     }
 
-    /** Finds the replicas of earlier attempts, and frees the space of those that are not chosen. */
-    private void noteEarlier(List<Keyspace> chosen) throws IOException {
-        chosen.forEach(each -> earlier.put(each.name(), new ArrayList<>()));
+    /**
+     * Finds the replicas of earlier attempts, puts those of the chosen keyspaces into {@code
+     * earlierReplicas}, and deletes the others.
+     */
+    private void keepOnlyEarlierReplicasOf(List<Keyspace> chosen) throws IOException {
+        chosen.forEach(each -> earlierReplicas.put(each.name(), new ArrayList<>()));
         for (StoppedReplicas.Found found : replicas.list()) {
-            List<StoppedReplicas.Found> ofName = earlier.get(found.name());
+            List<StoppedReplicas.Found> ofName = earlierReplicas.get(found.name());
             if (ofName == null) {
                 replicas.delete(found);
             } else {
@@ -166,9 +182,13 @@ final class KeyspaceRestore {
         }
     }
 
-    /** Deletes what earlier attempts have made of a keyspace, apart from one cluster ID. */
+    /**
+     * Deletes what earlier attempts have made of a keyspace, except for the replica with the
+     * cluster ID {@code keptId}. {@code NO_ID} keeps none.
+     */
     private void deleteEarlier(Keyspace keyspace, long keptId) throws IOException {
-        for (StoppedReplicas.Found found : earlier.getOrDefault(keyspace.name(), List.of())) {
+        for (StoppedReplicas.Found found :
+                earlierReplicas.getOrDefault(keyspace.name(), List.of())) {
             if (found.clusterId() != keptId) {
                 replicas.delete(found);
             }
@@ -179,18 +199,20 @@ final class KeyspaceRestore {
         List<Outcome> outcomes = new ArrayList<>();
         AtomicBoolean hasEnded = new AtomicBoolean();
         try (ExecutorService threads = Executors.newFixedThreadPool(THREADS)) {
-            CompletionService<Optional<Outcome>> done = new ExecutorCompletionService<>(threads);
+            CompletionService<Optional<Outcome>> completions =
+                    new ExecutorCompletionService<>(threads);
             for (Keyspace each : keyspaces) {
                 var _ =
-                        done.submit(() ->
+                        completions.submit(() ->
                                 hasEnded.get() ? Optional.empty() : Optional.of(restore(each)));
             }
             try {
                 while (outcomes.size() < keyspaces.size()) {
-                    outcomes.add(done.take().get().orElseThrow());
-                    tell(outcomes.getLast(), outcomes.size() + " of " + keyspaces.size());
+                    outcomes.add(completions.take().get().orElseThrow());
+                    printOutcome(outcomes.getLast(), outcomes.size() + " of " + keyspaces.size());
                 }
             } finally {
+                // After a failure, the tasks that have not begun do nothing.
                 hasEnded.set(true);
             }
         } catch (ExecutionException e) {
@@ -205,8 +227,8 @@ final class KeyspaceRestore {
         return outcomes;
     }
 
-    private void tell(Outcome outcome, String count) {
-        boolean isRestored = outcome.lack() == null;
+    private void printOutcome(Outcome outcome, String count) {
+        boolean isRestored = outcome.whyMissing() == null;
         context.console()
                 .error(
                         "%s keyspace %s (%s): %s"
@@ -214,7 +236,9 @@ final class KeyspaceRestore {
                                         isRestored ? "restored" : "cannot restore",
                                         outcome.keyspace().name(),
                                         count,
-                                        isRestored ? outcome.state().text() : outcome.lack()));
+                                        isRestored
+                                                ? outcome.state().text()
+                                                : outcome.whyMissing()));
     }
 
     private Outcome restore(Keyspace keyspace) throws ToolFailure {
@@ -242,12 +266,15 @@ final class KeyspaceRestore {
             throws IOException, LackingException {
         String name = keyspace.name();
         long memberId = plan.cluster().memberId();
+        // The note records which state was restored. If an earlier attempt has restored the same
+        // content, and its replica exists, nothing has to be read again.
         Path note = scratch.resolve(name + ".note");
-        String key = part.key() + " " + plan.version();
-        State noted = noted(note, key);
-        if (noted != null && replicas.has(name, successor(keyspace, noted), memberId)) {
-            deleteEarlier(keyspace, successor(keyspace, noted));
-            return new Outcome(keyspace, successor(keyspace, noted), noted, null);
+        String contentKey = part.key() + " " + plan.version();
+        State noted = readNote(note, contentKey);
+        if (noted != null && replicas.has(name, newClusterId(keyspace, noted), memberId)) {
+            deleteEarlier(keyspace, newClusterId(keyspace, noted));
+            return new Outcome(
+                    keyspace, newClusterId(keyspace, noted), noted, /* whyMissing= */ null);
         }
         // Delete the replicas of earlier attempts first, because the disk may not have room for
         // them and the new one.
@@ -255,34 +282,46 @@ final class KeyspaceRestore {
         Files.deleteIfExists(database);
         State state = part.writeTo(database);
         if (plan.bump() > 0) {
-            var _ = RevisionBump.apply(context.disk(), database, 0, plan.bump());
+            var _ =
+                    RevisionBump.apply(
+                            context.disk(), database, /* seenRevision= */ 0, plan.bump());
         }
+        // The last line shows that the three before it are complete.
         Files.write(
                 note,
-                List.of(key, state.text(), state.revision() + " " + state.seenRevision(), "end"));
-        long clusterId = successor(keyspace, state);
+                List.of(
+                        contentKey,
+                        state.text(),
+                        state.revision() + " " + state.seenRevision(),
+                        "end"));
+        long clusterId = newClusterId(keyspace, state);
         ClusterView members = plan.cluster().members();
         replicas.create(
                 name,
                 new WalMetadata(memberId, clusterId),
                 database,
                 new StoppedReplicas.Start(
-                        members, members.members().size(), RestoredMember.TERM, plan.version()));
-        return new Outcome(keyspace, clusterId, state, null);
+                        members,
+                        /* index= */ members.members().size(),
+                        RestoredMember.TERM,
+                        plan.version()));
+        return new Outcome(keyspace, clusterId, state, /* whyMissing= */ null);
     }
 
     /**
      * Reads the note in which an interrupted restore has recorded the state of a keyspace. Returns
-     * null if there is no complete note, or if it is for other content than {@code key} identifies.
+     * null if there is no complete note, or if it is for other content than {@code contentKey}
+     * identifies.
      */
-    private static @Nullable State noted(Path note, String key) throws IOException {
+    private static @Nullable State readNote(Path note, String contentKey) throws IOException {
         List<String> lines =
                 Files.exists(note)
                         ? new String(Files.readAllBytes(note), UTF_8).lines().toList()
                         : List.of();
-        // A note is not synced. It only counts together with the replica whose ID follows from it.
+        // A note is not synced, so it may be cut short. The caller trusts it only if it also finds
+        // the replica whose ID follows from the noted state.
         if (lines.size() != 4
-                || !lines.getFirst().equals(key)
+                || !lines.getFirst().equals(contentKey)
                 || !lines.get(2).matches("\\d{1,19} \\d{1,19}")) {
             return null;
         }
@@ -294,7 +333,7 @@ final class KeyspaceRestore {
      * Computes a keyspace's new cluster ID, which is the same on all members that restore the same
      * state.
      */
-    private long successor(Keyspace keyspace, State state) {
+    private long newClusterId(Keyspace keyspace, State state) {
         return Lineage.next(
                 keyspace.clusterId(),
                 plan.text() + " " + MemberIds.text(keyspace.clusterId()) + " " + state.text());

@@ -34,39 +34,41 @@ final class KeyspaceSurvivors {
     /**
      * A replica whose files are intact.
      *
-     * @param member the data directory of the member that has it
+     * @param memberDir the data directory of the member that has it
      * @param log the folder of its write-ahead log
      * @param survivor where its log ends, and the members of its raft group
      */
-    record Copy(String member, Path log, Survivor survivor) {}
+    record Copy(String memberDir, Path log, Survivor survivor) {}
 
     /**
-     * One keyspace.
+     * The raft group of one keyspace.
      *
-     * @param copies the newest first; empty if all are damaged
+     * @param copies its intact replicas, the newest first; empty if all are damaged
      */
     record Group(String name, long clusterId, List<Copy> copies) {
         Copy newest() {
             return copies.getFirst();
         }
 
-        /** Whether a data directory has all entries that any other has. */
-        boolean isNewestIn(String member) {
+        /**
+         * Whether a member's data directory has a replica whose log ends where the newest one does.
+         */
+        boolean isNewestIn(String memberDir) {
             Survivor best = newest().survivor();
             return copies.stream()
                     .anyMatch(each ->
-                            each.member().equals(member)
+                            each.memberDir().equals(memberDir)
                                     && each.survivor().lastTerm() == best.lastTerm()
                                     && each.survivor().lastIndex() == best.lastIndex());
         }
 
         /** Whether the voters whose logs are missing could have acknowledged a write alone. */
         boolean mayHaveLostWrites() {
-            return 2 * (voters().size() - present()) > voters().size();
+            return 2 * (voters().size() - presentVoters()) > voters().size();
         }
 
         boolean hasQuorum() {
-            return 2 * present() > voters().size();
+            return 2 * presentVoters() > voters().size();
         }
 
         private List<Long> voters() {
@@ -77,7 +79,7 @@ final class KeyspaceSurvivors {
         }
 
         /** The number of voters whose whole log is among the copies. */
-        private long present() {
+        private long presentVoters() {
             return copies.stream()
                     .map(Copy::survivor)
                     .filter(each -> !each.hasLostLog())
@@ -95,9 +97,12 @@ final class KeyspaceSurvivors {
         this.context = context;
     }
 
-    /** Reads the replicas of a member, whose main store may be damaged. */
-    void add(String member, @Nullable String walDir) throws IOException {
-        StoppedReplicas replicas = replicas(member, walDir);
+    /**
+     * Reads the replicas in a member's data directory, and adds them to their groups. This works
+     * even if the member's main store is damaged.
+     */
+    void add(String memberDir, @Nullable String walDir) throws IOException {
+        StoppedReplicas replicas = replicas(memberDir, walDir);
         for (StoppedReplicas.Found found : replicas.list()) {
             Group group =
                     groups.computeIfAbsent(
@@ -106,7 +111,7 @@ final class KeyspaceSurvivors {
             StoppedStore files =
                     new StoppedStore(context, found.directory(), replicas.logOf(found.directory()));
             try {
-                group.copies().add(new Copy(member, files.log(), files.survey()));
+                group.copies().add(new Copy(memberDir, files.log(), files.survey()));
                 group.copies()
                         .sort(
                                 Comparator.comparing(
@@ -121,11 +126,11 @@ final class KeyspaceSurvivors {
         }
     }
 
-    private StoppedReplicas replicas(String member, @Nullable String walDir) {
+    private StoppedReplicas replicas(String memberDir, @Nullable String walDir) {
         return new StoppedReplicas(
                 context.disk(),
                 context.clock(),
-                context.path(member),
+                context.path(memberDir),
                 walDir == null ? null : context.path(walDir),
                 context.log());
     }
@@ -137,7 +142,10 @@ final class KeyspaceSurvivors {
 
     /**
      * Copies the newest replica of each keyspace into the directory of the member that will be
-     * started with {@code --force-new-cluster}.
+     * started with {@code --force-new-cluster}. Each copy becomes the only member of its raft
+     * group, and the member's own older replica is kept under another name.
+     *
+     * @param main that member's main store
      */
     void collectInto(Survivor main) throws IOException, ToolFailure {
         StoppedReplicas replicas = replicas(main.dataDir(), main.walDir());
@@ -148,7 +156,7 @@ final class KeyspaceSurvivors {
                         .orElseThrow(() ->
                                 ToolFailure.error(
                                         "the cluster has removed the member of " + main.dataDir()));
-        // A start of the member removes a file of this name.
+        // This temporary file has a name that the member removes at its start, should it be left.
         Path database =
                 DatabaseCommands.database(context.path(main.dataDir()))
                         .resolveSibling("tmp.keyspace");
@@ -163,8 +171,15 @@ final class KeyspaceSurvivors {
                             .copyTo(database)
                             .revision();
             long id = ReplicaIds.next(latestId(group, self.id(), replicas));
-            NavigableMap<Long, ClusterMember> alone = new TreeMap<>(Long::compareUnsigned);
-            alone.put(id, new ClusterMember(id, self.name(), self.peerUrls(), List.of(), false));
+            NavigableMap<Long, ClusterMember> soleMember = new TreeMap<>(Long::compareUnsigned);
+            soleMember.put(
+                    id,
+                    new ClusterMember(
+                            id,
+                            self.name(),
+                            self.peerUrls(),
+                            /* clientUrls= */ List.of(),
+                            /* isLearner= */ false));
             CompatVersion version = versionOf(database);
             replicas.setAside(group.clusterId());
             // The new log continues the old one's indexes, so that another comparison finds this
@@ -174,7 +189,11 @@ final class KeyspaceSurvivors {
                     new WalMetadata(id, group.clusterId()),
                     database,
                     new StoppedReplicas.Start(
-                            new ClusterView(alone, Set.of(), null, null),
+                            new ClusterView(
+                                    soleMember,
+                                    /* removed= */ Set.of(),
+                                    /* version= */ null,
+                                    /* downgradeTarget= */ null),
                             source.survivor().lastIndex() + 1,
                             source.survivor().lastTerm(),
                             version));
@@ -182,14 +201,17 @@ final class KeyspaceSurvivors {
                     .println(
                             "Took keyspace %s from %s, at revision %s."
                                     .formatted(
-                                            group.name(), SafeText.of(source.member()), revision));
+                                            group.name(),
+                                            SafeText.of(source.memberDir()),
+                                            revision));
         }
     }
 
     /**
      * Returns the newest replica ID that a member is known to have had in a keyspace. The new
      * replica needs a later one, because a member does not run a replica whose ID is older than one
-     * that it has had.
+     * that it has had. A member's first replica has the member's own ID, and each later one the
+     * next generation of it.
      */
     private static long latestId(Group group, long memberId, StoppedReplicas replicas)
             throws IOException {
@@ -212,6 +234,7 @@ final class KeyspaceSurvivors {
      * the oldest version, and then follows the main store's.
      */
     private CompatVersion versionOf(Path database) {
+        // This only reads, but clusterVersion takes a write transaction.
         try (Database opened = Database.open(context.disk(), database, StoppedReplicas.DATABASE);
                 WriteTransaction read = opened.beginWrite()) {
             return Objects.requireNonNullElse(

@@ -34,10 +34,10 @@ record KeyspaceVerifier(BackupSource source, Console console) {
     /** Reads all objects of each keyspace, and returns the names of those that have a fault. */
     List<String> run() throws IOException {
         List<String> folders = source.archive().keyspaces();
-        Map<String, String> wanted = wanted(folders);
+        Map<String, String> wanted = expectedKeyspaces(folders);
         List<String> faulty = new ArrayList<>();
-        wanted.forEach((name, id) -> {
-            List<String> problems = problems(name, id);
+        wanted.forEach((name, clusterId) -> {
+            List<String> problems = problems(name, clusterId);
             problems.forEach(
                     problem -> source.warn(SafeText.of("keyspace " + name + ": " + problem)));
             if (!problems.isEmpty()) {
@@ -57,7 +57,7 @@ record KeyspaceVerifier(BackupSource source, Console console) {
                     "Note: this leaves out keyspaces that the main store's backup does not list, such as deleted ones: "
                             + SafeText.of(String.join(", ", unlisted))
                             + ". "
-                            + BackupSurvey.FOR_ONE);
+                            + BackupSurvey.ONE_KEYSPACE_ADVICE);
         }
         return faulty;
     }
@@ -66,20 +66,23 @@ record KeyspaceVerifier(BackupSource source, Console console) {
      * Returns the keyspaces that must have a backup: their cluster IDs, by name. If the main
      * store's backup cannot be read, it returns the folders' names with empty IDs.
      */
-    private Map<String, String> wanted(List<String> folders) {
+    private Map<String, String> expectedKeyspaces(List<String> folders) {
         Map<String, String> wanted = new TreeMap<>();
         try {
-            CatalogCollector rows = new CatalogCollector();
-            HistoryChoice.Extent newest = source.choice().choose("", RestoreGoal.NEWEST, _ -> {});
+            CatalogCollector collector = new CatalogCollector();
+            HistoryChoice.Extent newest =
+                    source.choice()
+                            .choose(/* name= */ "", RestoreGoal.NEWEST, /* warnings= */ _ -> {});
+            // The collector is both the receiver of the rows and the observer of the replay.
             var _ =
                     new BackupReplay(
                                     source.archive(),
                                     newest.history(),
                                     RestoreGoal.NEWEST,
-                                    rows,
-                                    rows)
+                                    collector,
+                                    collector)
                             .run();
-            for (Keyspace each : CatalogStore.catalogOf(rows.found).keyspaces()) {
+            for (Keyspace each : CatalogStore.catalogOf(collector.found).keyspaces()) {
                 if (each.state() == Keyspace.State.ACTIVE) {
                     wanted.put(each.name(), MemberIds.text(each.clusterId()));
                 }
@@ -95,18 +98,26 @@ record KeyspaceVerifier(BackupSource source, Console console) {
         return wanted;
     }
 
-    private List<String> problems(String name, String id) {
+    /**
+     * Reads all objects in a keyspace's backup, and returns the problems.
+     *
+     * @param clusterId selects the histories of this keyspace among others of its name; empty for
+     *     all
+     */
+    private List<String> problems(String name, String clusterId) {
         List<String> problems = new ArrayList<>();
         try {
             Archive archive = source.archive().ofKeyspace(name);
             HistoryChoice choice = new HistoryChoice(archive);
-            if (!id.isEmpty()) {
-                choice.keepKeyspace(id);
-                var _ = choice.choose("", RestoreGoal.NEWEST, _ -> {});
+            if (!clusterId.isEmpty()) {
+                choice.keepKeyspace(clusterId);
+                // This throws if the newest state cannot be chosen for a restore.
+                var _ = choice.choose(/* name= */ "", RestoreGoal.NEWEST, /* warnings= */ _ -> {});
             }
-            for (HistoryChoice.Extent extent : choice.named("")) {
+            for (HistoryChoice.Extent extent : choice.named(/* name= */ "")) {
                 ContentCheck check = ContentCheck.of(archive, extent.history(), source);
                 problems.addAll(HistorySummary.of(archive, extent.history(), check).problems());
+                // A locked object needs another key. One message about that is enough.
                 check.locked().values().stream().limit(1).forEach(problems::add);
             }
         } catch (IOException e) {
@@ -116,8 +127,8 @@ record KeyspaceVerifier(BackupSource source, Console console) {
     }
 
     /**
-     * Collects the rows of the catalog from a replay of the main store. It ignores warnings,
-     * because {@link BackupSurvey} has already printed them.
+     * Collects the rows of the catalog, which is the list of keyspaces, from a replay of the main
+     * store. It ignores warnings, because {@link BackupSurvey} has already printed them.
      */
     private static final class CatalogCollector
             implements BackupReplay.Receiver, BackupReplay.Observer {
@@ -135,6 +146,7 @@ record KeyspaceVerifier(BackupSource source, Console console) {
             }
             String text = new String(key.toArray(ValueLayout.JAVA_BYTE), UTF_8);
             if (text.startsWith(CatalogRows.PREFIX)) {
+                // A null value is a deletion, which removes the row.
                 found.compute(
                         text.substring(CatalogRows.PREFIX.length()),
                         (_, _) ->

@@ -20,9 +20,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** {@code migrate}: sets the storage version in a stopped member's database. */
+/**
+ * {@code plinth util migrate}: sets the storage version in a stopped member's database, which says
+ * which etcd release's schema it has.
+ */
 final class MigrateCommand {
-    private static final String STORAGE_VERSION = "storage-version";
+    private static final String VERSION_LOG_FIELD = "storage-version";
 
     private final UtilContext context;
 
@@ -55,18 +58,19 @@ final class MigrateCommand {
         StorageVersion target = target(flags.text("target-version"));
         Path data = context.dataDir(flags.text("data-dir"));
         Path file = context.requireFile(DatabaseCommands.database(data).toString());
+        // If the directory has keyspaces, print that they are left out.
         MainStoreNote.ofDirectory(data, context.console(), "--data-dir");
         try (Backend backend = context.openBackend(file, flags)) {
             Optional<StorageVersion> present = StorageVersion.detect(backend);
             if (present.isPresent() && present.get().equals(target)) {
-                context.log().info("storage version up-to-date", STORAGE_VERSION, minor(target));
+                context.log().info("storage version up-to-date", VERSION_LOG_FIELD, minor(target));
                 return;
             }
             try (WorkProgress progress = WorkProgress.counting(context.console(), "migrate")) {
                 StorageVersion.migrate(
                         backend,
                         target,
-                        EntryVersions.newest(
+                        EntryVersions.requiredByLog(
                                 context.disk(), data.resolve("member").resolve("wal"), progress));
                 context.log().info("updated storage version", "new-storage-version", target);
             } catch (StorageVersion.MigrationException e) {
@@ -118,6 +122,7 @@ final class MigrateCommand {
         backend.beginMaintenance();
         try {
             if (target.equals(StorageVersion.V3_5)) {
+                // The schema of 3.5 has no such key.
                 backend.delete(SchemaBucket.META, MetaKeys.storageVersion());
                 context.log().warn("forcefully cleared storage version");
             } else {
@@ -126,7 +131,7 @@ final class MigrateCommand {
                         MetaKeys.storageVersion(),
                         target.toString().getBytes(StandardCharsets.US_ASCII));
                 context.log()
-                        .warn("forcefully set storage version", STORAGE_VERSION, minor(target));
+                        .warn("forcefully set storage version", VERSION_LOG_FIELD, minor(target));
             }
         } finally {
             backend.endMaintenance();

@@ -27,8 +27,13 @@ import org.jspecify.annotations.Nullable;
  * folder, which {@link #close} removes.
  */
 public final class PreparedSnapshot implements AutoCloseable {
+    /**
+     * Matches a URL. Group 1 is the URL up to its path, without final slashes, and group 2 its
+     * parameters.
+     */
     private static final Pattern URL = Pattern.compile("(?is)([a-z][a-z0-9]*://[^?]*?)/*(\\?.*)?");
-    private static final Pattern OF_KEYSPACE = Pattern.compile("(?s)[^/]*//.*/keyspaces/[^/]+");
+
+    private static final Pattern KEYSPACE_URL = Pattern.compile("(?s)[^/]*//.*/keyspaces/[^/]+");
     private static final List<String> BACKUP_FLAGS =
             List.of("to-time", "to-revision", "history", "key-file");
 
@@ -36,12 +41,21 @@ public final class PreparedSnapshot implements AutoCloseable {
     private final Map<String, String> environment;
     private final ParsedFlags flags;
     private final String from;
-    private @Nullable Path scratch;
-    private long seenRevision;
-    private long revision;
-    private boolean trustsEnd = true;
+    private @Nullable Path scratchFolder;
 
-    /** Checks the flags, and that a file exists. It reads nothing yet. */
+    /**
+     * The highest revision that clients may have seen: that of the live keyspace, or a higher one
+     * in the backup.
+     */
+    private long seenRevision;
+
+    private long revision;
+    private boolean trustsEndOfBackup = true;
+
+    /**
+     * Checks the flags, and that the path in {@code --from} exists unless it is a URL. It reads
+     * nothing yet.
+     */
     public PreparedSnapshot(
             ParsedFlags flags, Console console, Map<String, String> environment, Path directory)
             throws ToolFailure {
@@ -81,16 +95,19 @@ public final class PreparedSnapshot implements AutoCloseable {
      * backup is failing: its end then does not mean that the keyspace was idle.
      */
     public void distrustEndOfBackup() {
-        trustsEnd = false;
+        trustsEndOfBackup = false;
     }
 
     /** Whether a URL names the backup of a keyspace. */
     static boolean isOfKeyspace(String url) {
         var parts = URL.matcher(url);
-        return parts.matches() && OF_KEYSPACE.matcher(parts.group(1)).matches();
+        return parts.matches() && KEYSPACE_URL.matcher(parts.group(1)).matches();
     }
 
-    /** Where a keyspace's backup is. A URL that names a keyspace already stays as it is. */
+    /**
+     * Returns the URL of a keyspace's backup, given that of the main store's. A URL that names a
+     * keyspace already stays as it is.
+     */
     static String backupOf(String keyspace, String url) {
         var parts = URL.matcher(url);
         if (!parts.matches() || isOfKeyspace(url)) {
@@ -111,13 +128,13 @@ public final class PreparedSnapshot implements AutoCloseable {
      *     none
      */
     public Path build(String keyspace, long liveRevision, long bump) throws ToolFailure {
-        return build(keyspace, "", liveRevision, bump);
+        return build(keyspace, /* id= */ "", liveRevision, bump);
     }
 
     /**
-     * Like {@link #build(String, long, long)}, for a keyspace that exists. The backup may also have
-     * histories of an earlier keyspace with the same name. These are ignored unless {@code
-     * --history} chooses one.
+     * Works like {@link #build(String, long, long)}, for a keyspace that exists. The backup may
+     * also have histories of an earlier keyspace with the same name. These are ignored unless
+     * {@code --history} chooses one.
      *
      * @param id the keyspace's cluster ID
      */
@@ -131,14 +148,17 @@ public final class PreparedSnapshot implements AutoCloseable {
             if (!isBackup && bump == 0 && !skipsCheck && SnapshotCopy.isPlain(context.path(from))) {
                 return context.path(from);
             }
-            scratch = Files.createTempDirectory(temporary, "plinth-snapshot");
-            Path database = scratch.resolve("db");
-            // For a signal, which skips close(). The JVM deletes in reverse order.
-            scratch.toFile().deleteOnExit();
+            scratchFolder = Files.createTempDirectory(temporary, "plinth-snapshot");
+            Path database = scratchFolder.resolve("db");
+            // Also remove both if a signal ends the process, which skips close(). The JVM deletes
+            // in reverse order, so the file goes before its folder.
+            scratchFolder.toFile().deleteOnExit();
             database.toFile().deleteOnExit();
             seenRevision = liveRevision;
             if (isBackup) {
                 String url = backupOf(keyspace, from);
+                // The URL may name another keyspace's backup, to which this keyspace's ID does not
+                // apply.
                 boolean isOwn =
                         url.replaceFirst("(?s)/*(\\?.*)?$", "").endsWith("/keyspaces/" + keyspace);
                 replay(url, isOwn ? id : "", database);
@@ -148,6 +168,7 @@ public final class PreparedSnapshot implements AutoCloseable {
             if (bump > 0) {
                 revision = RevisionBump.apply(context.disk(), database, seenRevision, bump);
             }
+            // Append the checksum, which makes the database a snapshot file.
             new BackupRestore(context).seal(database);
             return database;
         } catch (IOException | DatabaseException e) {
@@ -187,7 +208,8 @@ public final class PreparedSnapshot implements AutoCloseable {
                 return;
             }
         }
-        if (!skipsCheck || !tryLogBeside(source, database)) {
+        // With --skip-hash-check, the file may be a member's database, whose log has newer writes.
+        if (!skipsCheck || !tryCopyWithLog(source, database)) {
             copySnapshot(source, database, skipsCheck);
         }
     }
@@ -197,7 +219,7 @@ public final class PreparedSnapshot implements AutoCloseable {
      * Returns whether that has worked. If not, it warns that the last writes may be missing, unless
      * the file is an ordinary snapshot.
      */
-    private boolean tryLogBeside(Path file, Path database) throws IOException, ToolFailure {
+    private boolean tryCopyWithLog(Path file, Path database) throws IOException, ToolFailure {
         Path directory = StoppedStore.directoryOf(file);
         String reason = "give --from its data directory instead";
         if (directory != null) {
@@ -242,9 +264,14 @@ public final class PreparedSnapshot implements AutoCloseable {
                             + " does not end with a checksum: it is incomplete, or no snapshot. For a"
                             + " member's database, give its data directory, or add --skip-hash-check");
         }
+        // Check the pages of the copy, if the original has page checksums beside it.
         CopiedChecksums.require(context.disk(), file, database);
     }
 
+    /**
+     * Builds the database from a backup, and raises {@code seenRevision} to the backup's highest
+     * revision.
+     */
     private void replay(String url, String id, Path database) throws ToolFailure {
         context.console().error("reading the backup " + url.replaceFirst("(?s)\\?.*", ""));
         BackupSource.use(
@@ -256,7 +283,7 @@ public final class PreparedSnapshot implements AutoCloseable {
                     if (flags.text("history").isEmpty()) {
                         source.choice().keepKeyspace(id);
                     }
-                    if (!trustsEnd) {
+                    if (!trustsEndOfBackup) {
                         source.distrustEnd();
                     }
                     var _ = new BackupRestore(context).build(source, database);
@@ -264,23 +291,24 @@ public final class PreparedSnapshot implements AutoCloseable {
                 });
     }
 
-    /** The revision after the bump; 0 without one. */
+    /** Returns the revision to which {@link #build} has raised the snapshot; 0 without a bump. */
     public long revision() {
         return revision;
     }
 
     @Override
     public void close() {
-        if (scratch == null) {
+        if (scratchFolder == null) {
             return;
         }
-        try (Stream<Path> files = Files.list(scratch)) {
+        try (Stream<Path> files = Files.list(scratchFolder)) {
             for (Path file : files.toList()) {
                 Files.delete(file);
             }
-            Files.delete(scratch);
+            Files.delete(scratchFolder);
         } catch (IOException e) {
-            context.console().error("Warning: cannot remove " + scratch + ": " + e.getMessage());
+            context.console()
+                    .error("Warning: cannot remove " + scratchFolder + ": " + e.getMessage());
         }
     }
 }

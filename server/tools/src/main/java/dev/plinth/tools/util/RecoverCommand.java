@@ -81,25 +81,34 @@ record RecoverCommand(UtilContext context) {
         }
     }
 
+    /**
+     * Prints the advice. With {@code collectsKeyspaces}, it instead copies the newest replica of
+     * each keyspace into the directory that is to be started with {@code --force-new-cluster}.
+     */
     private void advise(
-            List<Survivor> survivors, List<String> dirs, List<String> walDirs, boolean collects)
+            List<Survivor> survivors,
+            List<String> dirs,
+            List<String> walDirs,
+            boolean collectsKeyspaces)
             throws IOException, ToolFailure {
         Path first = context.path(survivors.getFirst().dataDir());
-        if (!collects && StoppedStore.isReplica(context, first)) {
+        // The arguments may be the folders of one keyspace's replicas, not those of members.
+        if (!collectsKeyspaces && StoppedStore.isReplica(context, first)) {
             context.console().print(RecoveryAdvice.ofReplicas(survivors));
             return;
         }
         KeyspaceSurvivors keyspaces = new KeyspaceSurvivors(context);
-        List<String> words = new ArrayList<>(dirs);
+        List<String> directoryArguments = new ArrayList<>(dirs);
         for (int i = 0; i < dirs.size(); i++) {
             keyspaces.add(dirs.get(i), walDirs.isEmpty() ? null : walDirs.get(i));
         }
-        walDirs.forEach(walDir -> words.addAll(List.of("--wal-dir", walDir)));
-        if (!collects) {
-            context.console().print(RecoveryAdvice.of(survivors, keyspaces.groups(), words));
+        walDirs.forEach(walDir -> directoryArguments.addAll(List.of("--wal-dir", walDir)));
+        if (!collectsKeyspaces) {
+            context.console()
+                    .print(RecoveryAdvice.of(survivors, keyspaces.groups(), directoryArguments));
             return;
         }
-        Survivor chosen = RecoveryAdvice.toForce(survivors);
+        Survivor chosen = RecoveryAdvice.directoryToForce(survivors);
         if (chosen == null) {
             throw ToolFailure.error(
                     "these directories have a quorum, so nothing is collected; run the command without --collect-keyspaces");
@@ -122,7 +131,7 @@ record RecoverCommand(UtilContext context) {
             throws IOException, ToolFailure {
         Path data = context.requireFile(dir);
         Path file = DatabaseCommands.database(data);
-        Path folder =
+        Path logFolder =
                 StoppedStore.of(context, data, walDir == null ? null : context.requireFile(walDir))
                         .log();
         if (!Files.isReadable(file)) {
@@ -130,16 +139,16 @@ record RecoverCommand(UtilContext context) {
                     "%s is not the data directory of a member, or belongs to another user: cannot read %s"
                             .formatted(dir, file));
         }
-        if (!Files.isReadable(folder)) {
+        if (!Files.isReadable(logFolder)) {
             throw ToolFailure.error(
                     "cannot read %s; if the log is elsewhere, name it with --wal-dir"
-                            .formatted(folder));
+                            .formatted(logFolder));
         }
         context.console().error("checking " + SafeText.of(dir));
         Options options = Options.etcd().withReadOnly(true).withLockWait(context.lockWait(flags));
         try (Database database = Database.open(context.disk(), file, options)) {
             return SurvivorReader.read(
-                    dir, walDir, database, folder, MemberLog.read(context.disk(), folder));
+                    dir, walDir, database, logFolder, MemberLog.read(context.disk(), logFolder));
         } catch (DatabaseException.LockTimeout _) {
             throw ToolFailure.error(dir + " is in use; stop its member first");
         }

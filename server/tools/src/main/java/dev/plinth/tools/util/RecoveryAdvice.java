@@ -20,8 +20,9 @@ import org.jspecify.annotations.Nullable;
  * is the newest, what may be lost, and what to do.
  *
  * <p>An acknowledged write is in the logs of a majority of the voters. So unless the missing voters
- * are a majority themselves, a survivor has it. And as in an election, the log with the highest
- * last term, and then the longest, has every committed entry that any of the others has.
+ * are a majority themselves, one of the surviving directories has it. As in an election, the newest
+ * log is the one with the highest last term, and among those the longest. It has every committed
+ * entry that any of the others has.
  */
 final class RecoveryAdvice {
     static final Comparator<Survivor> OLDEST_FIRST =
@@ -35,14 +36,17 @@ final class RecoveryAdvice {
 
     private final List<Survivor> survivors;
     private final Survivor newest;
+
+    /** The members as known to the survivor with the highest commit index, sorted by name. */
     private final List<ClusterMember> members;
+
     private final List<ClusterMember> voters;
 
     /** The voters whose log is not among the survivors, or not whole. */
     private final List<ClusterMember> missing;
 
     private final StringBuilder text = new StringBuilder();
-    private int steps;
+    private int stepCount;
 
     private RecoveryAdvice(List<Survivor> given) {
         survivors = given.stream().sorted(OLDEST_FIRST.reversed()).toList();
@@ -67,36 +71,39 @@ final class RecoveryAdvice {
     }
 
     /**
-     * The advice for at least one directory, all of the same cluster.
+     * Returns the advice for one or more data directories, which belong to the same cluster.
      *
-     * @param words the arguments that name the directories, for repeating them in a suggested
-     *     command
+     * @param directoryArguments the arguments that name the directories, for repeating them in a
+     *     suggested command
      */
     static String of(
-            List<Survivor> survivors, List<KeyspaceSurvivors.Group> keyspaces, List<String> words) {
+            List<Survivor> survivors,
+            List<KeyspaceSurvivors.Group> keyspaces,
+            List<String> directoryArguments) {
         RecoveryAdvice advice = new RecoveryAdvice(survivors);
-        advice.compare();
+        advice.appendComparison();
         if (advice.hasQuorum()) {
-            advice.restart(keyspaces);
+            advice.appendRestartSteps(keyspaces);
         } else {
-            advice.loss();
-            advice.force(advice.lossInKeyspaces(keyspaces) ? words : List.of());
+            advice.appendLoss();
+            advice.appendForceSteps(
+                    advice.appendKeyspaceLoss(keyspaces) ? directoryArguments : List.of());
         }
         advice.explainPlaceholders();
         return advice.text.toString();
     }
 
     /**
-     * The advice for folders that are replicas of one keyspace. A member cannot be started on such
-     * a folder.
+     * Returns the advice for folders that are replicas of one keyspace. A member cannot be started
+     * on such a folder.
      */
     static String ofReplicas(List<Survivor> replicas) {
         RecoveryAdvice advice = new RecoveryAdvice(replicas);
-        advice.compare();
-        advice.line(
+        advice.appendComparison();
+        advice.appendLine(
                 "These are replicas of a keyspace. Restore it from the newest, or create another one:");
         String walDir = advice.newest.walDir();
-        advice.command(
+        advice.appendCommand(
                 "plinth ctl keyspace restore NAME --from "
                         + quoted(advice.newest.dataDir())
                         + (walDir == null ? "" : " --wal-dir " + quoted(walDir)));
@@ -107,7 +114,7 @@ final class RecoveryAdvice {
      * Returns the directory to start with {@code --force-new-cluster}; null if the directories have
      * a quorum.
      */
-    static @Nullable Survivor toForce(List<Survivor> survivors) {
+    static @Nullable Survivor directoryToForce(List<Survivor> survivors) {
         RecoveryAdvice advice = new RecoveryAdvice(survivors);
         return advice.hasQuorum() ? null : advice.newest;
     }
@@ -120,7 +127,7 @@ final class RecoveryAdvice {
         return Quorum.size(voters.size());
     }
 
-    private void compare() {
+    private void appendComparison() {
         List<List<String>> rows = new ArrayList<>();
         for (Survivor each : survivors) {
             rows.add(
@@ -144,11 +151,11 @@ final class RecoveryAdvice {
                                 "committed",
                                 "log written"),
                         rows));
-        line("");
-        line(
+        appendLine("");
+        appendLine(
                 "The newest is %s, of member %s.",
                 SafeText.of(newest.dataDir()), name(newest.memberId()));
-        line(
+        appendLine(
                 "These directories have the whole logs of %d of %d voters%s.",
                 voters.size() - missing.size(),
                 voters.size(),
@@ -166,56 +173,57 @@ final class RecoveryAdvice {
     }
 
     /** Adds the steps for directories that have a quorum, whose members can simply be started. */
-    private void restart(List<KeyspaceSurvivors.Group> keyspaces) {
-        line("That is a quorum, so nothing is lost and nothing has to be forced.");
-        keyspaces(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
+    private void appendRestartSteps(List<KeyspaceSurvivors.Group> keyspaces) {
+        appendLine("That is a quorum, so nothing is lost and nothing has to be forced.");
+        appendLineNaming(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
         for (KeyspaceSurvivors.Group each : keyspaces) {
             if (!each.copies().isEmpty() && !each.hasQuorum()) {
-                line(
+                appendLine(
                         "But keyspace %s has no quorum. Copy %s elsewhere now. Unless it was deleted, restore it later with plinth ctl keyspace restore --from that copy.",
                         each.name(), SafeText.of(each.newest().survivor().dataDir()));
             }
         }
-        line("");
+        appendLine("");
         List<ClusterMember> present = new ArrayList<>(voters);
         present.removeAll(missing);
-        step("Start %s as usual, each on its own directory.", names(present));
+        appendStep("Start %s as usual, each on its own directory.", names(present));
         List<ClusterMember> cluster = new ArrayList<>(members);
         for (ClusterMember lost : missing) {
-            step("If %s cannot come back with its data, replace it:", name(lost));
-            command(ctl(present.getFirst()) + " member remove " + MemberIds.text(lost.id()));
+            appendStep("If %s cannot come back with its data, replace it:", name(lost));
+            appendCommand(
+                    ctlCommand(present.getFirst()) + " member remove " + MemberIds.text(lost.id()));
             cluster.remove(lost);
-            addAgain(lost, cluster, present.getFirst());
+            appendAddCommands(lost, cluster, present.getFirst());
         }
     }
 
     /** Adds which writes to the main store may be lost. */
-    private void loss() {
+    private void appendLoss() {
         if (missing.size() < majority()) {
-            line(
+            appendLine(
                     "That is no quorum. But every quorum included one of them, so no acknowledged write is lost.");
         } else {
-            line(
+            appendLine(
                     "The missing voters were a quorum by themselves. Whatever they acknowledged after index %d is lost.",
                     newest.lastIndex());
-            line(
+            appendLine(
                     "That is nothing if %s was in touch with them to the end. If you can still get one of their directories, run this command again with it.",
                     name(newest.memberId()));
         }
         long undecided = newest.lastIndex() - newest.commitIndex();
         if (undecided > 0) {
-            line(
+            appendLine(
                     "Entries at the end of the log that are not known to be committed: %d. They will take effect, even if their clients got a timeout.",
                     undecided);
         }
-        line("");
+        appendLine("");
     }
 
     /**
      * Adds which writes to keyspaces may be lost. Returns whether any keyspace has its newest
      * replica in another directory than the main store.
      */
-    private boolean lossInKeyspaces(List<KeyspaceSurvivors.Group> keyspaces) {
+    private boolean appendKeyspaceLoss(List<KeyspaceSurvivors.Group> keyspaces) {
         if (keyspaces.isEmpty()) {
             return false;
         }
@@ -228,108 +236,127 @@ final class RecoveryAdvice {
                 rows.add(
                         List.of(
                                 each.name(),
-                                SafeText.of(each.newest().member()),
+                                SafeText.of(each.newest().memberDir()),
                                 Long.toString(best.lastTerm()),
                                 Long.toString(best.lastIndex())));
             }
         }
-        line(
+        appendLine(
                 "That was about the main store. Each keyspace has its own log, and %s has the newest replica of %d of %d.",
                 SafeText.of(newest.dataDir()), intact.size() - rows.size(), keyspaces.size());
         if (!rows.isEmpty()) {
             text.append(
                     Table.draw(List.of("keyspace", "newest in", "last term", "last index"), rows));
         }
-        keyspaces(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
-        keyspaces(
+        appendLineNaming(keyspaces, each -> each.copies().isEmpty(), NO_REPLICA);
+        appendLineNaming(
                 intact,
                 KeyspaceSurvivors.Group::mayHaveLostWrites,
                 "The missing replicas were a quorum in %s, so acknowledged writes may be lost there. Afterwards, restart the clients that watch or cache.");
-        line("");
+        appendLine("");
         return !rows.isEmpty();
     }
 
-    private void keyspaces(
+    /**
+     * Adds a line with the names of the matching keyspaces in place of {@code %s}, unless none
+     * matches.
+     */
+    private void appendLineNaming(
             List<KeyspaceSurvivors.Group> all,
-            Predicate<KeyspaceSurvivors.Group> isMeant,
+            Predicate<KeyspaceSurvivors.Group> isIncluded,
             String format) {
         List<String> names =
-                all.stream().filter(isMeant).map(KeyspaceSurvivors.Group::name).toList();
+                all.stream().filter(isIncluded).map(KeyspaceSurvivors.Group::name).toList();
         if (!names.isEmpty()) {
-            line(format, MissingKeyspaces.names(names));
+            appendLine(format, MissingKeyspaces.names(names));
         }
     }
 
     /**
      * Adds the steps that start a new cluster from the newest directory.
      *
-     * @param collected the words that name the directories; empty if no keyspace has to move
+     * @param collectArguments the arguments that name the directories, for {@code
+     *     --collect-keyspaces}; empty if the newest directory has the newest replica of each
+     *     keyspace
      */
-    private void force(List<String> collected) {
+    private void appendForceSteps(List<String> collectArguments) {
         ClusterMember first =
                 members.stream()
                         .filter(each -> each.id() == newest.memberId())
                         .findAny()
                         .orElse(
                                 new ClusterMember(
-                                        newest.memberId(), "", List.of(), List.of(), false));
-        step(
+                                        newest.memberId(),
+                                        /* name= */ "",
+                                        /* peerUrls= */ List.of(),
+                                        /* clientUrls= */ List.of(),
+                                        /* isLearner= */ false));
+        appendStep(
                 "Stop all members, and make sure that none starts on its old directory again: they could form a second cluster.");
-        step("Keep a copy:");
-        command(copy(newest.dataDir()));
+        appendStep("Keep a copy:");
+        appendCommand(copyCommand(newest.dataDir()));
         String flags = " --data-dir " + quoted(newest.dataDir());
         String walDir = newest.walDir();
         if (walDir != null) {
-            command(copy(walDir));
+            appendCommand(copyCommand(walDir));
             flags += " --wal-dir " + quoted(walDir);
         }
-        if (!collected.isEmpty()) {
-            step("As the user who owns the files, give it the newest replica of each keyspace:");
-            command(
-                    collected.stream()
+        if (!collectArguments.isEmpty()) {
+            appendStep(
+                    "As the user who owns the files, give it the newest replica of each keyspace:");
+            appendCommand(
+                    collectArguments.stream()
                             .map(RecoveryAdvice::quoted)
                             .collect(
                                     Collectors.joining(
                                             " ", "plinth util recover ", " --collect-keyspaces")));
         }
-        step("Start %s as a cluster of one:", name(first));
-        command("plinth server FLAGS" + flags + " --force-new-cluster");
-        step(
+        appendStep("Start %s as a cluster of one:", name(first));
+        appendCommand("plinth server FLAGS" + flags + " --force-new-cluster");
+        appendStep(
                 "When it is ready, stop it and start it without --force-new-cluster, which would remove the others at every start:");
-        command("plinth server FLAGS" + flags);
+        appendCommand("plinth server FLAGS" + flags);
         if (missing.size() >= majority()) {
-            step(
+            appendStep(
                     "Restart the clients that watch or cache, such as Kubernetes' API servers: lost revisions will be assigned again.");
         }
         List<ClusterMember> cluster = new ArrayList<>(List.of(first));
         for (ClusterMember other : members) {
             if (other.id() != first.id()) {
-                step("Add %s again, without its old files:", name(other));
-                addAgain(other, cluster, first);
+                appendStep("Add %s again, without its old files:", name(other));
+                appendAddCommands(other, cluster, first);
             }
         }
     }
 
-    private void addAgain(ClusterMember member, List<ClusterMember> cluster, ClusterMember asked) {
+    /**
+     * Adds the commands that add a member with an empty directory.
+     *
+     * @param cluster the members that the cluster has at this step; this method adds {@code member}
+     *     to the list
+     * @param asked the running member to which the commands are sent
+     */
+    private void appendAddCommands(
+            ClusterMember member, List<ClusterMember> cluster, ClusterMember asked) {
         cluster.add(member);
         String initial =
                 cluster.stream()
                         .flatMap(each ->
                                 each.peerUrls().stream().map(url -> rawName(each) + "=" + url))
                         .collect(Collectors.joining(","));
-        command(
+        appendCommand(
                 "%s member add %s --learner --peer-urls %s"
                         .formatted(
-                                ctl(asked),
+                                ctlCommand(asked),
                                 quoted(rawName(member)),
                                 quoted(String.join(",", member.peerUrls()))));
-        command(
+        appendCommand(
                 "plinth server FLAGS --data-dir EMPTY-DIRECTORY%s --initial-cluster-state existing --initial-cluster %s"
                         .formatted(
                                 hasWalDirs() ? " --wal-dir EMPTY-WAL-DIRECTORY" : "",
                                 quoted(initial)));
         if (!member.isLearner()) {
-            command(ctl(asked) + " member promote ID-THAT-ADD-PRINTED");
+            appendCommand(ctlCommand(asked) + " member promote ID-THAT-ADD-PRINTED");
         }
     }
 
@@ -345,34 +372,36 @@ final class RecoveryAdvice {
         if (text.indexOf("FLAGS") < 0) {
             return;
         }
-        line("");
-        line("FLAGS stands for the member's usual flags. Mind these:");
-        line(
+        appendLine("");
+        appendLine("FLAGS stands for the member's usual flags. Mind these:");
+        appendLine(
                 "- Leave out --discovery-srv and the other --discovery flags: they conflict with --initial-cluster.");
-        line(
+        appendLine(
                 "- Remove the ETCD_ variable of each flag that a step sets: a member refuses to have both.");
-        line("- With --config-file, all flags are ignored. Set the same keys in the file.");
+        appendLine("- With --config-file, all flags are ignored. Set the same keys in the file.");
         if (!hasWalDirs()) {
-            line("- A member that has a --wal-dir needs an empty one when you add it again.");
+            appendLine("- A member that has a --wal-dir needs an empty one when you add it again.");
         }
-        line("- With --stateful-set, follow \"Lost volumes\" in docs/operate/helm.md instead.");
-        line(
+        appendLine(
+                "- With --stateful-set, follow \"Lost volumes\" in docs/operate/helm.md instead.");
+        appendLine(
                 "If authentication is on, give ctl --user root. Under TLS, it needs --cacert, and perhaps --cert and --key.");
     }
 
-    private static String ctl(ClusterMember asked) {
+    private static String ctlCommand(ClusterMember asked) {
         return "plinth ctl --endpoints "
                 + (asked.clientUrls().isEmpty()
                         ? "CLIENT-URL"
                         : quoted(asked.clientUrls().getFirst()));
     }
 
-    private static String copy(String folder) {
+    private static String copyCommand(String folder) {
+        // Remove final slashes, unless the folder is the root.
         String name = folder.replaceFirst("(?<=.)/+$", "");
         return "cp -a " + quoted(name) + " " + quoted(name + ".before-recovery");
     }
 
-    /** One word for a shell, which is also safe in a terminal. */
+    /** Quotes a word for a shell, and escapes the characters that are not safe in a terminal. */
     private static String quoted(String word) {
         if (word.matches("[A-Za-z0-9_@%+=:,./-]+")) {
             return word;
@@ -404,16 +433,16 @@ final class RecoveryAdvice {
     }
 
     @SuppressWarnings("AnnotateFormatMethod") // the annotation's library is not a dependency
-    private void line(String format, Object... values) {
+    private void appendLine(String format, Object... values) {
         text.append(String.format(Locale.ROOT, format, values)).append('\n');
     }
 
-    private void step(String format, Object... values) {
-        text.append(++steps).append(". ");
-        line(format, values);
+    private void appendStep(String format, Object... values) {
+        text.append(++stepCount).append(". ");
+        appendLine(format, values);
     }
 
-    private void command(String words) {
-        text.append("     ").append(words).append('\n');
+    private void appendCommand(String command) {
+        text.append("     ").append(command).append('\n');
     }
 }

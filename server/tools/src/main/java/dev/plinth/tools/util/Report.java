@@ -14,11 +14,11 @@ final class Report {
     /**
      * One value.
      *
-     * @param header of the column in a table
-     * @param field name in the output of {@code --write-out=fields}
-     * @param json name in JSON
-     * @param shown value for people
-     * @param exact value for programs
+     * @param header the header of its column in a table
+     * @param field its name in the output of {@code --write-out=fields}
+     * @param json its name in JSON
+     * @param shown the value for people, in the formats simple and table
+     * @param exact the value for programs, in the formats fields and JSON
      * @param isText whether JSON quotes it
      */
     private record Value(
@@ -26,8 +26,12 @@ final class Report {
 
     private final List<Value> values = new ArrayList<>();
 
+    /**
+     * Adds a number that people see in another form than programs, such as a size. See {@link
+     * Value} for the parameters.
+     */
     Report number(String header, String field, String json, String shown, String exact) {
-        values.add(new Value(header, field, json, shown, exact, false));
+        values.add(new Value(header, field, json, shown, exact, /* isText= */ false));
         return this;
     }
 
@@ -36,7 +40,7 @@ final class Report {
     }
 
     Report text(String header, String field, String json, String text) {
-        values.add(new Value(header, field, json, text, text, true));
+        values.add(new Value(header, field, json, text, text, /* isText= */ true));
         return this;
     }
 

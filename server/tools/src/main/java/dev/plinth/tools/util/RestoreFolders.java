@@ -47,15 +47,23 @@ final class RestoreFolders implements AutoCloseable {
      * The folders that this restore has created, the innermost first. Other restores may use the
      * outer ones too.
      */
-    private final List<Path> made = new ArrayList<>();
+    private final List<Path> createdFolders = new ArrayList<>();
 
     /** The marker file. It contains the path of the log, and is locked while a restore runs. */
-    private @Nullable FileChannel mark;
+    private @Nullable FileChannel marker;
 
+    /**
+     * Whether this restore has locked the marker and passed its checks, and so may delete the
+     * files.
+     */
     private boolean isOwner;
+
     private boolean isKept;
 
-    /** Fails unless both folders are free, or belong to a restore that has not ended. */
+    /**
+     * Checks the data directory and the log's folder. Fails unless both are unused, or belong to an
+     * unfinished restore.
+     */
     RestoreFolders(Disk disk, DataDir dir) throws ToolFailure {
         this.disk = disk;
         this.dir = dir;
@@ -82,12 +90,15 @@ final class RestoreFolders implements AutoCloseable {
         return dir.root().resolve("restore.tmp");
     }
 
-    /** Creates the folders for the database and the log. */
+    /**
+     * Creates the folders for the database and the log. It first deletes what an earlier attempt
+     * has written of the main store.
+     */
     void create() throws ToolFailure {
         try {
             createMissing(dir.root().toAbsolutePath());
-            takeMark();
-            deleteMain();
+            lockMarker();
+            deleteMainStore();
             createOne(dir.member());
             createOne(dir.snap());
             createMissing(dir.wal().toAbsolutePath());
@@ -99,16 +110,18 @@ final class RestoreFolders implements AutoCloseable {
 
     /**
      * Creates or opens the marker file, and locks it. Throws if another restore was faster, whose
-     * files must then stay.
+     * files must then stay. It also writes the log's path into a new marker, or checks that a
+     * resumed restore has the same one.
      */
-    private void takeMark() throws IOException, ToolFailure {
+    private void lockMarker() throws IOException, ToolFailure {
         Set<StandardOpenOption> options =
                 EnumSet.of(StandardOpenOption.READ, StandardOpenOption.WRITE);
         if (!isResumed) {
             options.add(StandardOpenOption.CREATE_NEW);
         }
         FileChannel file = FileChannel.open(dir.unfinishedRestore(), options);
-        mark = file;
+        marker = file;
+        // The restore that held the lock may have ended, and deleted the marker.
         if (!lock(file) || !Files.exists(dir.unfinishedRestore())) {
             throw ToolFailure.error("another restore is writing to " + dir.root());
         }
@@ -116,23 +129,25 @@ final class RestoreFolders implements AutoCloseable {
             Files.delete(dir.unfinishedRestore());
             throw ToolFailure.error("another restore has just written to " + dir.root());
         }
-        // An operator may have moved the data directory, or mounted it elsewhere.
+        // Note the usual log as a relative path, because an operator may move the data directory,
+        // or mount it elsewhere.
         Path log = AbsolutePath.of(dir.wal());
-        String own = log.startsWith(AbsolutePath.of(dir.member())) ? "member/wal" : log.toString();
-        String noted =
+        String logPlace =
+                log.startsWith(AbsolutePath.of(dir.member())) ? "member/wal" : log.toString();
+        String notedLogPlace =
                 new String(Channels.newInputStream(file).readAllBytes(), StandardCharsets.UTF_8);
-        if (noted.isEmpty()) {
+        if (notedLogPlace.isEmpty()) {
             if (isResumed) {
                 requireFreeLog();
             }
-            Channels.newOutputStream(file).write(own.getBytes(StandardCharsets.UTF_8));
+            Channels.newOutputStream(file).write(logPlace.getBytes(StandardCharsets.UTF_8));
             file.force(true);
             disk.syncDirectory(dir.root());
-        } else if (!noted.equals(own)) {
+        } else if (!notedLogPlace.equals(logPlace)) {
             throw ToolFailure.error(
                     "the unfinished restore in %s has its log in %s; give the same --wal-dir, or delete both"
-                            .formatted(dir.root(), SafeText.of(noted)));
-        } else if (!own.equals("member/wal") && hasSegments()) {
+                            .formatted(dir.root(), SafeText.of(notedLogPlace)));
+        } else if (!logPlace.equals("member/wal") && hasSegments()) {
             // A restore writes the log last, so this is probably one that an operator has put back.
             throw ToolFailure.error("wal-dir \"" + dir.wal() + "\" has a log; move it aside");
         }
@@ -158,6 +173,7 @@ final class RestoreFolders implements AutoCloseable {
             try {
                 createOne(folder);
             } catch (IOException e) {
+                // Another restore may have created it at the same time.
                 if (!Files.isDirectory(folder)) {
                     throw e;
                 }
@@ -169,14 +185,18 @@ final class RestoreFolders implements AutoCloseable {
         Files.createDirectory(
                 folder,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        made.addFirst(folder);
+        createdFolders.addFirst(folder);
     }
 
-    /** Makes the new names durable, and lets a member start on the folders. */
+    /**
+     * Ends a successful restore: syncs the new folders, and removes the marker, so that a member
+     * can start on them.
+     */
     void keep() throws IOException {
         deleteTree(scratch());
         disk.syncDirectory(dir.snap());
-        for (Path folder : made) {
+        for (Path folder : createdFolders) {
+            // Sync the parent folder.
             disk.syncDirectory(folder.toAbsolutePath().resolveSibling(""));
         }
         Files.delete(dir.unfinishedRestore());
@@ -186,7 +206,7 @@ final class RestoreFolders implements AutoCloseable {
 
     @Override
     public void close() throws ToolFailure {
-        try (FileChannel _ = mark) {
+        try (FileChannel _ = marker) {
             if (!isKept) {
                 discard();
             }
@@ -197,22 +217,25 @@ final class RestoreFolders implements AutoCloseable {
 
     private void discard() throws IOException {
         if (isOwner) {
-            deleteMain();
-            List<Path> keyspaces = StoppedReplicas.parents(dir);
-            if (!Objects.requireNonNullElse(names(keyspaces.getFirst()), List.of()).isEmpty()) {
+            deleteMainStore();
+            // The first folder has the keyspaces' replicas. If there are any, keep them and the
+            // marker for the next attempt.
+            List<Path> keyspaceFolders = StoppedReplicas.parents(dir);
+            if (!Objects.requireNonNullElse(names(keyspaceFolders.getFirst()), List.of())
+                    .isEmpty()) {
                 return;
             }
-            for (Path folder : keyspaces) {
+            for (Path folder : keyspaceFolders) {
                 deleteTree(folder);
             }
             deleteTree(scratch());
             Files.delete(dir.unfinishedRestore());
             if (isResumed && !Files.isSymbolicLink(dir.wal())) {
                 // The first attempt has made it, and the next one would refuse an empty folder.
-                made.addFirst(dir.wal());
+                createdFolders.addFirst(dir.wal());
             }
         }
-        for (Path folder : made) {
+        for (Path folder : createdFolders) {
             try {
                 Files.deleteIfExists(folder);
             } catch (DirectoryNotEmptyException _) {
@@ -222,7 +245,7 @@ final class RestoreFolders implements AutoCloseable {
     }
 
     /** Deletes the files of the main store. The logs of keyspaces are in a folder of their own. */
-    private void deleteMain() throws IOException {
+    private void deleteMainStore() throws IOException {
         for (String name : Objects.requireNonNullElse(names(dir.wal()), List.<String>of())) {
             if (!Files.isDirectory(dir.wal().resolve(name))) {
                 Files.delete(dir.wal().resolve(name));

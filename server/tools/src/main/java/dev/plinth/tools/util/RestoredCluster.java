@@ -20,6 +20,8 @@ import java.util.TreeSet;
 /**
  * The cluster that a restored member will belong to. As in etcd, its members and all IDs follow
  * from {@code --initial-cluster} and its token, so all members compute the same ones.
+ *
+ * @param memberId the ID of the member that is being restored
  */
 record RestoredCluster(ClusterView members, long memberId, long clusterId) {
     /**
@@ -33,7 +35,7 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
             Map<String, List<String>> initial = parse(flags.text("initial-cluster"));
             List<String> advertised =
                     ListenUrl.texts(ListenUrl.parseList(flags.text("initial-advertise-peer-urls")));
-            requireOwn(name, initial, advertised);
+            requireConsistentUrls(name, initial, advertised);
             return of(name, initial, flags.text("initial-cluster-token"));
         } catch (IllegalArgumentException | ConfigException e) {
             throw ToolFailure.of(e);
@@ -44,7 +46,7 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
      * Throws unless {@code --initial-cluster} lists this member with its advertised URLs, and has
      * no URL twice. The messages are etcd's.
      */
-    private static void requireOwn(
+    private static void requireConsistentUrls(
             String name, Map<String, List<String>> initial, List<String> advertised)
             throws ToolFailure {
         List<String> own = initial.get(name);
@@ -56,9 +58,11 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
         }
         List<String> all = initial.values().stream().flatMap(List::stream).toList();
         if (new TreeSet<>(all).size() != all.size()) {
-            throw ToolFailure.error("initial cluster " + canonical(initial) + " has duplicate url");
+            throw ToolFailure.error(
+                    "initial cluster " + clusterText(initial) + " has duplicate url");
         }
-        // Names are only looked up if the texts differ: the member's own may not exist yet.
+        // Resolve host names only if the texts differ, because the member's own name may not be in
+        // the DNS yet.
         if (Set.copyOf(own).equals(Set.copyOf(advertised))
                 || PeerUrl.resolved(own).equals(PeerUrl.resolved(advertised))) {
             return;
@@ -73,7 +77,7 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
                                             ",",
                                             missing.stream().map(url -> name + "=" + url).toList()),
                                     String.join(",", advertised),
-                                    difference(advertised, own)));
+                                    describeDifference(advertised, own)));
         }
         List<String> unnamed = new ArrayList<>(advertised);
         unnamed.removeAll(own);
@@ -82,17 +86,17 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
                     "--initial-advertise-peer-urls has %s but missing from --initial-cluster=%s"
                             .formatted(
                                     String.join(",", unnamed),
-                                    canonical(Map.of(name, advertised))));
+                                    clusterText(Map.of(name, advertised))));
         }
     }
 
-    private static String canonical(Map<String, List<String>> urls) {
+    private static String clusterText(Map<String, List<String>> urls) {
         List<String> parts = new ArrayList<>();
         urls.forEach((name, list) -> list.forEach(url -> parts.add(name + "=" + url)));
         return String.join(",", parts);
     }
 
-    private static String difference(List<String> advertised, List<String> own) {
+    private static String describeDifference(List<String> advertised, List<String> own) {
         if (advertised.size() != own.size()) {
             return "len(%s) != len(%s)".formatted(quoted(advertised), quoted(own));
         }
@@ -115,15 +119,29 @@ record RestoredCluster(ClusterView members, long memberId, long clusterId) {
         for (Map.Entry<String, List<String>> each : initial.entrySet()) {
             long id = MemberIds.ofInitialMember(each.getValue(), token);
             members.put(
-                    id, new ClusterMember(id, each.getKey(), each.getValue(), List.of(), false));
+                    id,
+                    new ClusterMember(
+                            id,
+                            each.getKey(),
+                            each.getValue(),
+                            /* clientUrls= */ List.of(),
+                            /* isLearner= */ false));
             self = each.getKey().equals(name) ? id : self;
         }
         long clusterId = MemberIds.ofCluster(List.copyOf(members.keySet()));
-        return new RestoredCluster(new ClusterView(members, Set.of(), null, null), self, clusterId);
+        return new RestoredCluster(
+                new ClusterView(
+                        members,
+                        /* removed= */ Set.of(),
+                        /* version= */ null,
+                        /* downgradeTarget= */ null),
+                self,
+                clusterId);
     }
 
     private static Map<String, List<String>> parse(String text) throws ConfigException {
-        // Unlike etcd, etcdutl reports a missing URL as an invalid one.
+        // Parse each URL first, only for the error: unlike etcd, etcdutl reports a missing URL as
+        // an invalid one.
         for (String part : text.split(",", -1)) {
             if (!part.isBlank()) {
                 int equals = part.indexOf('=');

@@ -65,19 +65,23 @@ final class SnapshotCopy {
                     new PushbackInputStream(Channels.newInputStream(file), MAGIC_BYTES);
             byte[] magic = in.readNBytes(MAGIC_BYTES);
             in.unread(magic);
-            String packer = packer(HexFormat.of().formatHex(magic));
-            SavedSnapshot.Progress inFile = _ -> progress.update(file.position(), size);
-            switch (packer) {
-                case "" -> copy(in, database, skipsCheck, inFile);
+            String compression = compressionOf(HexFormat.of().formatHex(magic));
+            // Show the position in the file, because the unpacked size is unknown.
+            SavedSnapshot.Progress progressInFile = _ -> progress.update(file.position(), size);
+            switch (compression) {
+                case "" -> copy(in, database, skipsCheck, progressInFile);
                 case "gzip" -> {
                     try (InputStream content = new GZIPInputStream(in, BUFFER_BYTES)) {
-                        copy(content, database, skipsCheck, inFile);
+                        copy(content, database, skipsCheck, progressInFile);
                     }
                 }
                 case "zip" -> copyFromZip(snapshot, database, skipsCheck, progress);
                 default ->
                         throw ToolFailure.error(
-                                snapshot + " is compressed with " + packer + "; unpack it first");
+                                snapshot
+                                        + " is compressed with "
+                                        + compression
+                                        + "; unpack it first");
             }
         } catch (ZipException | EOFException e) {
             throw ToolFailure.error(
@@ -97,15 +101,15 @@ final class SnapshotCopy {
             return false;
         }
         try (InputStream in = Files.newInputStream(snapshot)) {
-            return packer(HexFormat.of().formatHex(in.readNBytes(MAGIC_BYTES))).isEmpty();
+            return compressionOf(HexFormat.of().formatHex(in.readNBytes(MAGIC_BYTES))).isEmpty();
         }
     }
 
     /**
-     * Returns the compression format that these first bytes show; empty for a database, which
-     * begins with zeros.
+     * Returns the compression format that a file's first bytes, in hexadecimal, show; empty for a
+     * database, which begins with zeros.
      */
-    private static String packer(String magic) {
+    private static String compressionOf(String magic) {
         return magic.startsWith("1f8b")
                 ? "gzip"
                 : magic.startsWith("504b")
@@ -207,7 +211,10 @@ final class SnapshotCopy {
         }
     }
 
-    /** Turns a database file into a snapshot file. Its pages end after {@code bytes}. */
+    /**
+     * Turns a database file into a snapshot file: truncates it to {@code bytes}, where its pages
+     * end, and appends their SHA-256.
+     */
     static void appendChecksum(Path database, long bytes) throws IOException {
         try (FileChannel file =
                 FileChannel.open(database, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
@@ -223,12 +230,12 @@ final class SnapshotCopy {
     private static void requireSame(byte[] found, byte[] expected) throws ToolFailure {
         if (!Arrays.equals(found, expected)) {
             throw ToolFailure.error(
-                    "expected sha256 " + decimals(expected) + ", got " + decimals(found));
+                    "expected sha256 " + decimalList(expected) + ", got " + decimalList(found));
         }
     }
 
-    /** The form in which etcdutl's message shows a checksum. */
-    private static String decimals(byte[] bytes) {
+    /** Formats a checksum as in etcdutl's message: {@code [1 2 3]}. */
+    private static String decimalList(byte[] bytes) {
         StringJoiner text = new StringJoiner(" ", "[", "]");
         for (byte each : bytes) {
             text.add(Integer.toString(each & 0xFF));

@@ -39,18 +39,21 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code snapshot restore}: creates the data directory of a member of a new cluster from a
- * snapshot. It keeps the keys, leases, users, roles and alarms, and drops the old membership. It
- * also restores the keyspaces if their data is there. {@code backup restore} uses this class too,
- * with a backup as the {@link Origin}.
+ * {@code plinth util snapshot restore}: creates the data directory of a member of a new cluster
+ * from a snapshot. It keeps the keys, leases, users, roles and alarms, and drops the old
+ * membership. It also restores the keyspaces if their data is there. {@code backup restore} uses
+ * this class too, with a backup as the {@link Origin}.
  */
 record SnapshotRestore(UtilContext context) {
-    /** Default of a flag of etcdutl that this program accepts and logs, but does not need. */
+    /**
+     * The default of etcdutl's {@code --initial-memory-map-size}, which this program accepts and
+     * logs, but does not need.
+     */
     private static final long DEFAULT_MAP_BYTES = 10L << 30;
 
     /**
-     * The flag takes any unsigned number. This limit leaves room for the snapshot's last revision,
-     * because the sum of both must fit into a signed number.
+     * The limit for {@code --bump-revision}, which by itself takes any unsigned number. The sum of
+     * the bump and the snapshot's last revision must fit into a signed number.
      */
     private static final long BUMP_MAX = Long.MAX_VALUE / 2;
 
@@ -101,13 +104,14 @@ record SnapshotRestore(UtilContext context) {
                             "Restore the cluster without this keyspace's data; give it to all members (not a flag of etcdutl)"));
 
     /**
-     * What an origin has written.
+     * The result of {@link Origin#writeTo}.
      *
+     * @param state the state to which the main store was restored
      * @param keyspaces where the keyspaces' data is; null if the origin has only the main store
      */
     record Written(KeyspaceSource.State state, @Nullable KeyspaceSource keyspaces) {}
 
-    /** Where the data comes from. */
+    /** The source of the data: a snapshot file or a backup. */
     interface Origin {
         /** Creates the database file of the main store. */
         Written writeTo(Path database) throws IOException, ToolFailure;
@@ -142,9 +146,11 @@ record SnapshotRestore(UtilContext context) {
                                     new ArchiveKeyspaces(archive, file));
                         }
                         SnapshotCopy.copy(path, database, skipsCheck, context.console());
+                        // Check the pages of the copy, if the original has page checksums beside
+                        // it.
                         CopiedChecksums.require(context.disk(), path, database);
-                        warnOfLog(path);
-                        return new Written(KeyspaceSource.State.of(file), null);
+                        warnOfIgnoredLog(path);
+                        return new Written(KeyspaceSource.State.of(file), /* keyspaces= */ null);
                     });
         } catch (IOException e) {
             throw ToolFailure.of(e);
@@ -155,7 +161,7 @@ record SnapshotRestore(UtilContext context) {
      * Warns if the file is the database in a member's data directory. Like etcdutl, the restore
      * reads only that file, and misses the writes that are only in the log.
      */
-    private void warnOfLog(Path file) {
+    private void warnOfIgnoredLog(Path file) {
         Path directory = StoppedStore.directoryOf(file);
         if (directory != null) {
             context.console()
@@ -170,11 +176,13 @@ record SnapshotRestore(UtilContext context) {
     /**
      * Creates the member's directories. See {@link RestoreFolders} for what a failure leaves.
      *
-     * @param from names the origin in the log
+     * @param from the name of the origin, for log messages
      * @throws ToolFailure also if the directories are complete, but lack a keyspace
      */
     void restore(ParsedFlags flags, String from, Origin origin) throws IOException, ToolFailure {
         long bump = flags.number("bump-revision");
+        // Each of the two flags needs the other. The text is etcdutl's, including its wrong flag
+        // name.
         if (bump != 0 != flags.isOn("mark-compacted")) {
             throw ToolFailure.arguments("--mark-compacted required if --revision-bump > 0");
         }
@@ -187,12 +195,12 @@ record SnapshotRestore(UtilContext context) {
         Path data = context.dataDir(dataName.isEmpty() ? flags.text("name") + ".etcd" : dataName);
         Path walDir = flags.text("wal-dir").isEmpty() ? null : context.path(flags.text("wal-dir"));
         DataDir dir = new DataDir(context.disk(), data, walDir, context.log());
-        Object[] places = places(flags, from);
+        Object[] logFields = logFields(flags, from);
         Written main;
         Listed listed;
         KeyspaceRestore.Result result;
         try (RestoreFolders folders = new RestoreFolders(context.disk(), dir)) {
-            context.log().info("restoring snapshot", places);
+            context.log().info("restoring snapshot", logFields);
             folders.create();
             main = origin.writeTo(dir.database());
             try (Database database =
@@ -200,7 +208,7 @@ record SnapshotRestore(UtilContext context) {
                             context.disk(),
                             dir.database(),
                             Options.etcd().withLockWait(context.lockWait(flags)))) {
-                listed = list(database, compat, main, data);
+                listed = lowerVersionAndReadCatalog(database, compat, main, data);
                 result =
                         new KeyspaceRestore(
                                         context,
@@ -221,18 +229,20 @@ record SnapshotRestore(UtilContext context) {
             }
             folders.keep();
         }
-        context.log().info("restored snapshot", places);
-        // These come last, so that the lines of a thousand keyspaces do not hide them.
+        context.log().info("restored snapshot", logFields);
+        // The warnings come last, so that the lines of a thousand keyspaces do not hide them.
         listed.access().forEach(context.console()::error);
         MissingKeyspaces.lines(listed.later()).forEach(context.console()::error);
-        warnOfSmallBump(result.worst(), bump);
-        conclude(result, listed);
+        warnOfSmallBump(result.furthestBehindClients(), bump);
+        reportKeyspaces(result, listed);
     }
 
     /**
      * The keyspaces to restore.
      *
      * @param version the cluster version with which their raft groups begin
+     * @param later the keyspaces that the source has, but that were created after the restored
+     *     state
      * @param access lines that tell the operator which clients the restored stores admit
      */
     private record Listed(
@@ -243,11 +253,12 @@ record SnapshotRestore(UtilContext context) {
             List<String> access) {}
 
     /**
-     * Reads the keyspaces from the restored catalog. It also clears the cluster version in the
-     * database if that is newer than {@code compat}.
+     * Clears the cluster version in the database if that is newer than {@code compat}, and reads
+     * the catalog, which is the main store's list of keyspaces. Warns if the origin lacks their
+     * data.
      */
-    private Listed list(Database database, CompatVersion compat, Written main, Path data)
-            throws IOException {
+    private Listed lowerVersionAndReadCatalog(
+            Database database, CompatVersion compat, Written main, Path data) throws IOException {
         Catalog catalog;
         CompatVersion version;
         try (WriteTransaction change = database.beginWrite()) {
@@ -275,6 +286,10 @@ record SnapshotRestore(UtilContext context) {
                 RestoredAccess.of(catalog, source, data));
     }
 
+    /**
+     * Completes the main store: puts the new members and cluster IDs into its database, and writes
+     * its log.
+     */
     private void writeMain(
             Database database,
             DataDir dir,
@@ -285,23 +300,26 @@ record SnapshotRestore(UtilContext context) {
             throws IOException {
         ClusterView members = cluster.members();
         WalMetadata owner = new WalMetadata(cluster.memberId(), keyspaces.clusterId());
-        boolean hasKeyspaces = !keyspaces.successors().isEmpty();
-        // The new log begins with one entry for each member, and they count as applied. A member
-        // that finds no more than these takes all keyspaces for orphans.
+        boolean hasKeyspaces = !keyspaces.newClusterIdsByOld().isEmpty();
+        // The database counts one log entry for each member as applied. One more entry tells the
+        // member that the keyspaces were restored too. Without it, the member would assume that the
+        // keyspaces in its catalog have no replicas.
         long index = members.members().size() + (hasKeyspaces ? 1L : 0);
         try (WriteTransaction change = database.beginWrite()) {
-            rewrite(change, members, owner.clusterId(), index, bump);
+            replaceMembersAndBump(change, members, owner.clusterId(), index, bump);
+            // A pause of the autopilot was meant for the old cluster, so remove it.
             RestoredDatabase.endPause(change);
             if (hasKeyspaces) {
                 StoredCatalog.restore(
                         change.root(),
                         owner.clusterId(),
                         members.members().keySet(),
-                        keyspaces.successors());
+                        keyspaces.newClusterIdsByOld());
             }
             change.commit();
         }
         if (hasKeyspaces) {
+            // This log has no entries, and continues after the applied index.
             RestoredMember.writeAfter(
                     context.disk(),
                     context.clock(),
@@ -312,6 +330,7 @@ record SnapshotRestore(UtilContext context) {
                     compat,
                     WalOptions.defaults());
         } else {
+            // This log has the entries that add the members.
             RestoredMember.write(
                     context.disk(),
                     context.clock(),
@@ -331,6 +350,8 @@ record SnapshotRestore(UtilContext context) {
      */
     private void warnOfSmallBump(KeyspaceSource.State state, long bump) {
         long lost = state.seenRevision() - state.revision();
+        // The suggested bump is a multiple of the given one, and exceeds the lost revisions by at
+        // least that much.
         if (bump > 0 && lost >= bump) {
             context.console()
                     .error(
@@ -345,8 +366,9 @@ record SnapshotRestore(UtilContext context) {
         }
     }
 
-    private void conclude(KeyspaceRestore.Result result, Listed listed) throws ToolFailure {
-        int count = result.successors().size();
+    /** Prints the new cluster ID if keyspaces were restored. Throws if any keyspace is missing. */
+    private void reportKeyspaces(KeyspaceRestore.Result result, Listed listed) throws ToolFailure {
+        int count = result.newClusterIdsByOld().size();
         if (count > 0) {
             context.console()
                     .error(
@@ -363,7 +385,7 @@ record SnapshotRestore(UtilContext context) {
      * Returns the names and values for the log lines of the restore, with the paths as the user
      * wrote them.
      */
-    private static Object[] places(ParsedFlags flags, String from) {
+    private static Object[] logFields(ParsedFlags flags, String from) {
         String data = flags.text("data-dir");
         String given = data.isEmpty() ? flags.text("name") + ".etcd" : data;
         Path member = Path.of(given, "member").normalize();
@@ -384,13 +406,13 @@ record SnapshotRestore(UtilContext context) {
 
     // ---------------------------------------------------------------- the database
 
-    private void rewrite(
+    private void replaceMembersAndBump(
             WriteTransaction change, ClusterView members, long clusterId, long index, long bump) {
         context.log().info("Trimming membership information from the backend...");
         RestoredDatabase.setMembers(change, members, index);
         Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
         if (bump != 0) {
-            byte[] latest = bump(change, bump);
+            byte[] latest = addBumpEntry(change, bump);
             meta.put(MetaKeys.scheduledCompactRevision(), latest);
         }
         for (ClusterMember member : members.list()) {
@@ -411,10 +433,10 @@ record SnapshotRestore(UtilContext context) {
     }
 
     /**
-     * Adds an empty entry that is {@code bump} revisions after the last one, and returns its
-     * revision.
+     * Adds an empty entry to the bucket of keys that is {@code bump} revisions after the last one,
+     * and returns its encoded revision.
      */
-    private byte[] bump(WriteTransaction change, long bump) {
+    private byte[] addBumpEntry(WriteTransaction change, long bump) {
         long latest = RevisionBump.latest(change);
         long bumped = Math.addExact(latest, bump);
         context.log()
@@ -426,7 +448,7 @@ record SnapshotRestore(UtilContext context) {
                         bump,
                         "new-latest-revision",
                         bumped);
-        byte[] revision = RevisionKey.encode(bumped, 0, false);
+        byte[] revision = RevisionKey.encode(bumped, /* sub= */ 0, /* tombstone= */ false);
         change.createBucketIfMissing(SchemaBucket.KEY.nameBytes()).put(revision, EMPTY);
         context.log().info("marking revision compacted", "revision", bumped);
         return revision;

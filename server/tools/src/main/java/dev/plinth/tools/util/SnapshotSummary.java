@@ -63,7 +63,7 @@ record SnapshotSummary(UtilContext context) {
         Path path = context.requireFile(name);
         try (SnapshotArchive archive = SnapshotArchive.open(path)) {
             if (archive != null) {
-                check(archive, flags);
+                checkArchive(archive, flags);
                 return;
             }
         } catch (IOException e) {
@@ -72,7 +72,7 @@ record SnapshotSummary(UtilContext context) {
         Report report;
         try (Database database = context.openReadOnly(path, flags);
                 ReadTransaction read = database.beginRead()) {
-            requireSound(read);
+            requireIntact(read);
             report = isOldFormat ? oldReport(read) : report(read);
         } catch (DatabaseException | StoreCorruptedException e) {
             throw ToolFailure.of(e);
@@ -81,6 +81,7 @@ record SnapshotSummary(UtilContext context) {
                     path + ": bucket key: a value is not a key-value pair: " + e.getMessage());
         }
         context.print(flags, report);
+        // This warns only if the snapshot lists keyspaces, whose data it does not contain.
         MissingKeyspaces.warn(
                 context.console(),
                 context.disk(),
@@ -88,8 +89,12 @@ record SnapshotSummary(UtilContext context) {
                 "plinth ctl snapshot save --all-stores saves them too");
     }
 
-    /** Prints a report for each snapshot of {@code snapshot save --all-stores}. */
-    private void check(SnapshotArchive archive, ParsedFlags flags) throws IOException, ToolFailure {
+    /**
+     * Checks each snapshot in the file of {@code snapshot save --all-stores}, and prints its size.
+     * Throws if any is damaged.
+     */
+    private void checkArchive(SnapshotArchive archive, ParsedFlags flags)
+            throws IOException, ToolFailure {
         Map<String, ZipEntry> stores = new LinkedHashMap<>(Map.of("main", archive.main()));
         archive.keyspaces().forEach(each -> stores.put(each.name(), each.entry()));
         List<String> damaged = new ArrayList<>();
@@ -99,6 +104,7 @@ record SnapshotSummary(UtilContext context) {
                 continue;
             }
             long size = store.getValue().getSize();
+            // Each value has three names: for a table, for --write-out=fields, and for JSON.
             context.print(
                     flags,
                     new Report()
@@ -125,7 +131,7 @@ record SnapshotSummary(UtilContext context) {
         }
     }
 
-    private static void requireSound(ReadTransaction read) throws ToolFailure {
+    private static void requireIntact(ReadTransaction read) throws ToolFailure {
         List<String> findings = new ArrayList<>();
         read.check(CheckOptions.wholeFile(), finding -> findings.add(finding.text()));
         if (!findings.isEmpty()) {
@@ -138,6 +144,7 @@ record SnapshotSummary(UtilContext context) {
         }
     }
 
+    /** Returns the report of etcdutl 3.6 and later, which counts only the live keys. */
     private static Report report(ReadTransaction read) throws InvalidProtocolBufferException {
         Set<ByteString> live = new HashSet<>();
         Bucket keys = read.root().bucket(SchemaBucket.KEY.nameBytes());
@@ -149,7 +156,7 @@ record SnapshotSummary(UtilContext context) {
                 ByteString name =
                         KeyValue.parseFrom(cursor.value().toArray(ValueLayout.JAVA_BYTE)).getKey();
                 if (name.isEmpty()) {
-                    // The empty entry from a restore with --bump-revision.
+                    // Skip the empty entry that a restore with --bump-revision adds.
                     continue;
                 }
                 if (RevisionKey.isTombstone(key, 0, key.byteSize())) {
@@ -159,20 +166,20 @@ record SnapshotSummary(UtilContext context) {
                 }
             }
         }
-        return report(read, live.size()).text("version", "Version", "version", version(read));
+        return commonReport(read, live.size()).text("version", "Version", "version", version(read));
     }
 
     /**
-     * The report of etcdutl 3.5, which counts every entry of every bucket as a key and has no
-     * version.
+     * Returns the report of etcdutl 3.5, which counts every entry of every bucket as a key and has
+     * no version.
      */
     private static Report oldReport(ReadTransaction read) {
         LongAdder entries = new LongAdder();
         forEachBucket(read, (_, bucket) -> forEachEntry(bucket, _ -> entries.increment()));
-        return report(read, entries.sum());
+        return commonReport(read, entries.sum());
     }
 
-    private static Report report(ReadTransaction read, long keys) {
+    private static Report commonReport(ReadTransaction read, long keys) {
         long hash = hash(read);
         long size = read.sizeBytes();
         return new Report()
@@ -204,7 +211,7 @@ record SnapshotSummary(UtilContext context) {
                 : new String(value.toArray(ValueLayout.JAVA_BYTE), StandardCharsets.US_ASCII);
     }
 
-    /** CRC-32C over each bucket's name and entries, in order. */
+    /** Returns the CRC-32C of each bucket's name and entries, in order. */
     private static long hash(ReadTransaction read) {
         CRC32C crc = new CRC32C();
         forEachBucket(

@@ -23,10 +23,11 @@ import org.jspecify.annotations.Nullable;
  */
 record StoppedStore(UtilContext context, Path directory, Path log) {
     private static final Path DATABASE = Path.of("member/snap/db");
-    private static final long LOCK_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long LOCK_WAIT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     /**
-     * Finds the log of a data directory.
+     * Creates the store of a data directory, and finds its log. A keyspace's log is in a folder
+     * below the member's {@code --wal-dir}.
      *
      * @param walDir the member's {@code --wal-dir}; null if it has none
      */
@@ -44,7 +45,9 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
     /** Whether a data directory is that of a keyspace. */
     static boolean isReplica(UtilContext context, Path directory) throws IOException {
         return isDataDirectory(directory)
-                && replicas(context, directory, null).replicaIn(directory).isPresent();
+                && replicas(context, directory, /* walDir= */ null)
+                        .replicaIn(directory)
+                        .isPresent();
     }
 
     private static StoppedReplicas replicas(
@@ -53,20 +56,25 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
                 context.disk(), context.clock(), directory, walDir, context.log());
     }
 
-    /** The data directory whose database this file is; null for any other file. */
+    /**
+     * Returns the data directory if the file is its {@code member/snap/db}; null for any other
+     * file.
+     */
     static @Nullable Path directoryOf(Path file) {
-        Path whole = AbsolutePath.of(file);
-        if (whole.endsWith(DATABASE)) {
-            Path snap = whole.resolveSibling("");
+        Path absolute = AbsolutePath.of(file);
+        if (absolute.endsWith(DATABASE)) {
+            // resolveSibling("") is the parent folder.
+            Path snap = absolute.resolveSibling("");
             Path member = snap.resolveSibling("");
             return member.getParent();
         }
-        Path directory = AbsolutePath.of(whole.resolveSibling("../.."));
+        Path directory = AbsolutePath.of(absolute.resolveSibling("../.."));
         try {
-            // The path need not show the names of the folders, if it begins at a link inside them.
-            return whole.endsWith("db")
+            // A path that leads through a link into these folders does not show their names, so
+            // compare the folders themselves.
+            return absolute.endsWith("db")
                             && Files.isSameFile(
-                                    directory.resolve("member/snap"), whole.resolveSibling(""))
+                                    directory.resolve("member/snap"), absolute.resolveSibling(""))
                     ? directory
                     : null;
         } catch (IOException _) {
@@ -85,21 +93,25 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
      */
     Survivor survey() throws IOException {
         try (Database database = open()) {
-            return SurvivorReader.read(directory.toString(), null, database, log, readLog());
+            return SurvivorReader.read(
+                    directory.toString(), /* walDir= */ null, database, log, readLog());
         }
     }
 
     /**
-     * Copies the database, and adds what only the log has.
+     * Copies the database to {@code copy}, and applies the entries that only the log has.
      *
      * @throws IOException if the files are damaged, missing or in use
      */
     LogReplay.Result copyTo(Path copy) throws IOException, ToolFailure {
         try (Database locked = open()) {
             Replay entries = readLog();
-            Path received = SurvivorReader.received(locked, entries);
+            // If the member had received its leader's snapshot but not yet installed it, that file
+            // is newer than the database.
+            Path received = SurvivorReader.receivedSnapshot(locked, entries);
             Path newest = Files.exists(received) ? received : locked.path();
             SnapshotCopy.copy(newest, copy, /* skipsCheck= */ true, context.console());
+            // Check the pages of the copy, if the original has page checksums beside it.
             CopiedChecksums.require(context.disk(), newest, copy);
             return LogReplay.apply(context.disk(), context.clock(), context.log(), copy, entries);
         }
@@ -112,7 +124,7 @@ record StoppedStore(UtilContext context, Path directory, Path log) {
                     directory.resolve(DATABASE),
                     StoppedReplicas.DATABASE
                             .withReadOnly(true)
-                            .withLockWait(LockWait.upTo(LOCK_NANOS, context.clock())));
+                            .withLockWait(LockWait.upTo(LOCK_WAIT_NANOS, context.clock())));
         } catch (DatabaseException.LockTimeout e) {
             throw new IOException(
                     "a running member has "

@@ -12,10 +12,11 @@ import org.jspecify.annotations.Nullable;
  * @param dataDir the data directory, as the user gave it
  * @param walDir the folder of the log, as the user gave it; null if the log is in the data
  *     directory
- * @param lastIndex the last entry in the log, or in the database if that is further
- * @param commitIndex the last entry that the member knew to be committed
- * @param hasLostLog whether the log ends before the database, so that it may lack entries that the
- *     member had acknowledged
+ * @param lastTerm the term of the entry at {@code lastIndex}
+ * @param lastIndex the index of the last entry in the log, or in the database if that is further
+ * @param commitIndex the index of the last entry that the member knew to be committed
+ * @param hasLostLog whether the log ends before the database's last entry, so that it may lack
+ *     entries that the member had acknowledged
  * @param written when the log was last changed
  * @param members the cluster as of {@code commitIndex}
  */

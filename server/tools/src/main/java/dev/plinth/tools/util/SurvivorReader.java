@@ -38,7 +38,11 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one {@link Survivor} from a member's files, and checks them. Changes nothing. */
+/**
+ * Checks a stopped member's files for {@code plinth util recover}, and sums them up as a {@link
+ * Survivor}: whose they are, where the log ends, and which members the cluster has. It changes no
+ * file.
+ */
 final class SurvivorReader {
     private final Map<Long, ClusterMember> members = new TreeMap<>(Long::compareUnsigned);
     private long appliedIndex;
@@ -47,9 +51,11 @@ final class SurvivorReader {
     private SurvivorReader() {}
 
     /**
-     * Reads a directory.
+     * Reads the database and the log of one data directory.
      *
-     * @param logFolder the folder of {@code log}
+     * @param dataDir the data directory as the user gave it; like {@code walDir}, it is only passed
+     *     on to the result
+     * @param logFolder the folder that {@code log} was read from
      * @throws IOException if a file is damaged
      */
     static Survivor read(
@@ -61,7 +67,7 @@ final class SurvivorReader {
             long commit =
                     Math.max(reader.appliedIndex, log.state().map(LogState::commit).orElse(0L));
             if (reader.appliedIndex < log.snapshot().index()
-                    && !Files.exists(received(database, log))) {
+                    && !Files.exists(receivedSnapshot(database, log))) {
                 throw new IOException(
                         String.format(
                                 Locale.ROOT,
@@ -71,7 +77,7 @@ final class SurvivorReader {
             }
             for (LogEntry entry : log.entries()) {
                 if (entry.index() > reader.appliedIndex && entry.index() <= commit) {
-                    reader.follow(Entry.decode(entry.bytes(), 0, entry.bytes().length));
+                    reader.applyToMembers(Entry.decode(entry.bytes(), 0, entry.bytes().length));
                 }
             }
             WalMetadata owner = WalMetadata.decode(log.metadata());
@@ -104,7 +110,7 @@ final class SurvivorReader {
      * The path of the snapshot that the member received from its leader. The file exists if the
      * member stopped before it had installed that snapshot.
      */
-    static Path received(Database database, Replay log) {
+    static Path receivedSnapshot(Database database, Replay log) {
         return database.path().resolveSibling("%016x.snap.db".formatted(log.snapshot().index()));
     }
 
@@ -143,16 +149,18 @@ final class SurvivorReader {
      * Applies an entry to the list of members, if it concerns a member. The database lags behind
      * the log, so the last such changes may only be in the log.
      */
-    private void follow(Entry entry) throws RaftDecodeException {
+    private void applyToMembers(Entry entry) throws RaftDecodeException {
         Bytes data = entry.data();
         if (data == null) {
             return;
         }
         if (entry.type() == EntryType.CONF_CHANGE) {
-            follow(ConfChange.decode(data));
+            applyToMembers(ConfChange.decode(data));
             return;
         }
         try {
+            // The request with which a member publishes its name and client URLs. For any other
+            // request, this is empty, and its ID 0 matches no member.
             var published = InternalRaftRequest.parseFrom(data.toArray()).getClusterMemberAttrSet();
             ClusterMember old = members.get(published.getMemberID());
             if (old != null) {
@@ -169,7 +177,8 @@ final class SurvivorReader {
         }
     }
 
-    private void follow(ConfChange change) {
+    private void applyToMembers(ConfChange change) {
+        // The context describes the member. A change without one is treated as a removal.
         Bytes context = change.context();
         if (change.type() == ConfChangeType.REMOVE_NODE || context == null) {
             members.remove(change.nodeId());
@@ -179,20 +188,27 @@ final class SurvivorReader {
         ClusterMember old = members.get(change.nodeId());
         List<String> urls = wanted.member().peerUrls();
         if (old == null) {
-            // The log also holds changes that the members refused.
+            // Add the member only if the change is valid, because the log also holds changes that
+            // the members refused.
             if (!wanted.isPromotion()
                     && change.type() != ConfChangeType.UPDATE_NODE
-                    && areFree(urls)) {
+                    && areUnused(urls)) {
                 put(wanted.member());
             }
         } else if (wanted.isPromotion()) {
-            put(new ClusterMember(old.id(), old.name(), old.peerUrls(), old.clientUrls(), false));
+            put(
+                    new ClusterMember(
+                            old.id(),
+                            old.name(),
+                            old.peerUrls(),
+                            old.clientUrls(),
+                            /* isLearner= */ false));
         } else if (change.type() == ConfChangeType.UPDATE_NODE) {
             put(new ClusterMember(old.id(), old.name(), urls, old.clientUrls(), old.isLearner()));
         }
     }
 
-    private boolean areFree(List<String> urls) {
+    private boolean areUnused(List<String> urls) {
         return members.values().stream()
                 .allMatch(each -> Collections.disjoint(each.peerUrls(), urls));
     }

@@ -31,14 +31,16 @@ import java.util.Map;
  * What the commands of {@code plinth util} need from the process, with helpers that open files and
  * print results.
  *
- * @param clock for locks and logs
- * @param directory base of relative paths
- * @param log for the messages that etcdutl logs too, on the error stream
+ * @param clock times the waits for file locks, and dates the log lines
+ * @param directory the directory against which relative paths are resolved
+ * @param log writes to the error stream the messages that etcdutl logs too
  */
 record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log log) {
     static final String COMPAT_VERSION = "compat-version";
 
     private static final String TABLE = "table";
+
+    /** How long an unlimited wait for a lock lasts before the user is told of it. */
     private static final long NOTICE_NANOS = 500_000_000;
 
     /** Creates a context with a log in the machine's time zone. */
@@ -55,7 +57,7 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
                                 LogLevel.INFO,
                                 LogSink.Format.TOOL,
                                 List.of(console.errorStream()))),
-                "");
+                /* name= */ "");
     }
 
     Path path(String name) {
@@ -71,7 +73,7 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
         }
     }
 
-    /** Resolves a path. Fails like {@code stat} if the file does not exist. */
+    /** Resolves a path. Fails with the message of {@code stat} if the file does not exist. */
     Path requireFile(String name) throws ToolFailure {
         Path path = path(name);
         if (!Files.exists(path)) {
@@ -81,7 +83,7 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
         return path;
     }
 
-    /** Reads a whole file. Fails like {@code open} if that is not possible. */
+    /** Reads a whole file. Fails with the message of {@code open} if that is not possible. */
     byte[] read(String name) throws ToolFailure {
         try {
             return Files.readAllBytes(path(name));
@@ -90,7 +92,10 @@ record UtilContext(Disk disk, Clock clock, Path directory, Console console, Log 
         }
     }
 
-    /** How long to wait for another process to release its lock. */
+    /**
+     * Returns how long to wait for another process to release the database: {@code --timeout},
+     * where 0 means forever.
+     */
     LockWait lockWait(ParsedFlags flags) {
         long timeout = flags.nanos("timeout");
         return timeout == 0

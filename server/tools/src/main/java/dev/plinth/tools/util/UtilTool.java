@@ -23,7 +23,7 @@ import java.util.Map;
  * commands work on files and backups, without a running member.
  */
 public final class UtilTool {
-    private static final List<Flag> GLOBAL =
+    private static final List<Flag> GLOBAL_FLAGS =
             List.of(
                     Flag.text(
                                     "write-out",
@@ -59,14 +59,14 @@ public final class UtilTool {
     }
 
     /**
-     * Runs a command line.
+     * Runs a command line without environment variables, and returns the exit code.
      *
-     * @param clock for locks and logs
-     * @param directory base of relative paths
+     * @param clock times the waits for file locks, and dates the log lines
+     * @param directory the directory against which relative paths are resolved
      */
     public static int run(
             Disk disk, Clock clock, Path directory, Console console, List<String> words) {
-        return run(disk, clock, directory, console, Map.of(), words);
+        return run(disk, clock, directory, console, /* environment= */ Map.of(), words);
     }
 
     private static int run(
@@ -77,7 +77,7 @@ public final class UtilTool {
             Map<String, String> environment,
             List<String> words) {
         UtilContext context = new UtilContext(disk, clock, directory, console);
-        return new CommandLine(commands(context, environment), console, true)
+        return new CommandLine(commands(context, environment), console, /* repeatsErrors= */ true)
                 .execute(CertsCommand.withFlagsAsArguments(words));
     }
 
@@ -85,7 +85,7 @@ public final class UtilTool {
         DatabaseCommands database = new DatabaseCommands(context);
         Command root =
                 new Command("etcdutl", "An administrative command line tool for etcd3.")
-                        .inheritedFlags(GLOBAL);
+                        .inheritedFlags(GLOBAL_FLAGS);
         return root.add(
                 new BackupCommands(context, environment).command(),
                 new CertsCommand(context, environment).command(),

@@ -22,8 +22,8 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * {@code verify}: checks that a member's log and database are consistent with each other. etcd runs
- * the same check itself if {@code ETCD_VERIFY} is set.
+ * {@code plinth util verify}: checks that a member's log and database are consistent with each
+ * other. etcd runs the same check itself if {@code ETCD_VERIFY} is set.
  */
 record VerifyCommand(UtilContext context) {
     Command command() {
@@ -46,7 +46,7 @@ record VerifyCommand(UtilContext context) {
 
     private void run(ParsedFlags flags) throws ToolFailure {
         Path data = context.dataDir(flags.text("data-dir"));
-        Path folder =
+        Path logFolder =
                 flags.text("wal-dir").isEmpty()
                         ? data.resolve("member").resolve("wal")
                         : context.path(flags.text("wal-dir"));
@@ -55,10 +55,11 @@ record VerifyCommand(UtilContext context) {
             // As in etcdutl, this is no error: a member that has never run has no database.
             return;
         }
+        // If the directory has keyspaces, print that they are left out.
         MainStoreNote.ofDirectory(data, context.console(), "--data-dir");
         Replay log;
         try {
-            log = MemberLog.read(context.disk(), folder);
+            log = MemberLog.read(context.disk(), logFolder);
         } catch (IOException e) {
             throw ToolFailure.error("failed to read WAL: " + e.getMessage());
         }
@@ -89,15 +90,17 @@ record VerifyCommand(UtilContext context) {
     }
 
     private void requireIntactPages(Path file, ParsedFlags flags) throws ToolFailure {
-        Set<String> lines = new LinkedHashSet<>();
+        Set<String> damageReports = new LinkedHashSet<>();
         try (Database database = context.openReadOnly(file, flags);
                 ReadTransaction read = database.beginRead()) {
             database.onDamage(page ->
-                    lines.add(
+                    damageReports.add(
                             page.error().getMessage()
                                     + "; affected keys: "
                                     + DamagedKeys.of(page)));
-            // Damage that no checksum shows is reported when the file is opened for writing.
+            // The check reads all pages, which reports wrong checksums to the listener above. Its
+            // own findings are ignored: damage that no checksum shows is reported when the file is
+            // opened for writing.
             read.check(CheckOptions.wholeFile(), _ -> {});
             if (!database.hasFoundChecksums()) {
                 context.console()
@@ -107,11 +110,15 @@ record VerifyCommand(UtilContext context) {
                                         + " has no checksums beside it that belong to it, so a changed value goes unnoticed; a member computes them when it starts");
             }
         }
-        if (!lines.isEmpty()) {
-            throw ToolFailure.error(String.join("\n", lines));
+        if (!damageReports.isEmpty()) {
+            throw ToolFailure.error(String.join("\n", damageReports));
         }
     }
 
+    /**
+     * Throws unless {@code holds}. The other parameters only form the message, which compares a
+     * value of the database with one of the log.
+     */
     private static void require(
             boolean holds, String name, long value, String relation, String other, long expected)
             throws ToolFailure {

@@ -1,4 +1,7 @@
-/** The offline tool: {@code plinth util}, also under the name {@code etcdutl}. */
+/**
+ * Implements {@code plinth util}, which works on files and backups without a running member. It
+ * also runs under the name {@code etcdutl}.
+ */
 @NullMarked
 package dev.plinth.tools.util;
 

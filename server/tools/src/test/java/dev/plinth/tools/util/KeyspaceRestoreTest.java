@@ -185,7 +185,7 @@ class KeyspaceRestoreTest {
     @Test
     void folderOfAllReplicasIsNotListedForEachOfThem() throws Exception {
         for (long bump : new long[] {0, 1000}) {
-            assertThat(restore(MANY, bump).successors()).hasSize(MANY);
+            assertThat(restore(MANY, bump).newClusterIdsByOld()).hasSize(MANY);
             assertThat(listings.get()).isLessThanOrEqualTo(2);
         }
     }

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
  * once, each response and each watch event of a light load would cost both sides another wake-up,
  * read and write.
  *
- * <p>The client uses the result only to widen its windows: the more data arrives before the
- * response, the wider. So a long transfer loses nothing. For the connection's event loop.
+ * <p>The client uses the result only to widen its windows: the more data arrives before the answer,
+ * the wider they become. So delaying the answer does not slow down a long transfer. Only the
+ * connection's event loop uses this class.
  */
 final class BandwidthPings {
     /**
@@ -32,21 +33,26 @@ final class BandwidthPings {
 
     private final EventExecutor loop;
     private final Ticker clock;
-    private final Runnable response;
+    private final Runnable sendAnswer;
 
     /** Sends the delayed answer. Null unless a ping is waiting for its answer. */
     private @Nullable Future<?> timer;
 
     private long respondedNanos;
+
+    /**
+     * The data sent since the last answer. It starts at the limit, so that the first ping is
+     * answered at once.
+     */
     private long sentBytes = PAUSE_BYTES;
 
     /**
-     * @param response sends the response to such a ping
+     * @param sendAnswer sends the answer to a bandwidth ping
      */
-    BandwidthPings(EventExecutor loop, Ticker clock, Runnable response) {
+    BandwidthPings(EventExecutor loop, Ticker clock, Runnable sendAnswer) {
         this.loop = loop;
         this.clock = clock;
-        this.response = response;
+        this.sendAnswer = sendAnswer;
     }
 
     /** Answers a bandwidth ping, now or later. Returns false if the caller must answer the ping. */
@@ -78,9 +84,10 @@ final class BandwidthPings {
         stop();
         sentBytes = 0;
         respondedNanos = clock.nanoTime();
-        response.run();
+        sendAnswer.run();
     }
 
+    /** Cancels the delayed answer, if there is one. */
     void stop() {
         if (timer != null) {
             timer.cancel(false);

@@ -38,8 +38,8 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Closes a connection after its current streams, or at once if it does not use HTTP/2. Any
-     * thread.
+     * Closes a connection after its current streams have ended, or at once if it does not use
+     * HTTP/2. Any thread may call this.
      */
     public static void shutDown(Channel channel) {
         channel.eventLoop()
@@ -67,7 +67,7 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
 
     /**
      * Closes a connection abruptly. It bypasses the handlers, which would first send something,
-     * such as TLS's closing alert. Any thread.
+     * such as TLS's closing alert. Any thread may call this.
      */
     public static ChannelFuture cut(Channel channel) {
         ChannelHandlerContext first = channel.pipeline().firstContext();
@@ -83,9 +83,9 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
         var screen = ctx.channel().attr(SCREEN);
         RequestHandler screened =
                 (stream, head) -> {
-                    StreamListener taken =
+                    StreamListener screenListener =
                             screen.get() == null ? null : screen.get().apply(stream, head);
-                    return taken == null ? requests.open(stream, head) : taken;
+                    return screenListener == null ? requests.open(stream, head) : screenListener;
                 };
         connection = new ServerConnection(ctx, settings, screened);
     }
@@ -102,6 +102,7 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) {
+        // Sends the frames that the reads have produced, in one write.
         connection().sender().run();
     }
 
@@ -114,7 +115,7 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-        // The socket's own errors, and those of TLS, are the client's business.
+        // The socket's own errors, and those of TLS, are not faults of the server.
         boolean isExpected = cause instanceof IOException || cause instanceof DecoderException;
         LOG.log(isExpected ? Level.DEBUG : Level.WARNING, "client connection failed", cause);
         // There is no connection yet if writing the server's settings has failed.
@@ -122,7 +123,8 @@ public final class ConnectionHandler extends ChannelInboundHandlerAdapter {
             // TLS may pass on more of what it has read, but our place between the frames is lost.
             connection.stopReading();
         }
-        // Netty tells the handlers later. This call may come from within a write.
+        // This method may run within a write, so it only closes the socket. The streams end later,
+        // in channelInactive.
         var _ = cut(ctx.channel());
     }
 

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Limits the memory that a set of connections holds outside of the calls' memory budget, such as
  * headers, incomplete frames and unsent output. Each connection has an owner, such as a keyspace.
- * Above the limit, the owner that holds the most loses its largest connection. So one owner alone
- * may use everything, and one within its equal share loses nothing.
+ * Above the limit, the owner that holds the most loses its largest connection. So a single owner
+ * may use the whole limit, and an owner that stays within its equal share loses no connection.
  *
  * <p>It closes connections instead of pausing them. A paused connection would keep its memory, and
  * the streams that could free it would stop too. Thread-safe.
@@ -39,9 +39,10 @@ public final class ConnectionMemory {
     /**
      * The memory of each connection that was closed for the limit, until its event loop frees it.
      */
-    private final Map<ConnectionMeter, Long> leaving = new HashMap<>();
+    private final Map<ConnectionMeter, Long> closing = new HashMap<>();
 
-    private volatile long leavingBytes;
+    /** The sum of the values of {@link #closing}. Written with the lock held. */
+    private volatile long closingBytes;
 
     /**
      * @param onCut told about each connection that is closed for its memory, on any event loop
@@ -53,13 +54,15 @@ public final class ConnectionMemory {
 
     /**
      * Counts a connection that was just accepted, and what TLS keeps for it if it has TLS. Once the
-     * handshake is done, {@link #add} or {@link #exempt} follows. Only on its event loop.
+     * handshake is done, call {@link #add} or {@link #exempt}. Call this only on the connection's
+     * event loop.
      *
      * @param owner the shared owner of all connections whose real owner is not known yet
      */
     public void addNew(Channel connection, Object owner) {
         TlsBacklog tls = new TlsBacklog();
-        ConnectionMeter meter = new ConnectionMeter(this, connection, owner, false, tls);
+        ConnectionMeter meter =
+                new ConnectionMeter(this, connection, owner, /* areCallsCharged= */ false, tls);
         connection.pipeline().addFirst(tls).addFirst(meter);
     }
 
@@ -96,7 +99,7 @@ public final class ConnectionMemory {
         pipeline.addFirst(new ConnectionMeter(this, connection, owner, areCallsCharged, tls));
     }
 
-    /** What counts against the limit now. */
+    /** The bytes that count against the limit now. */
     public synchronized long heldBytes() {
         return heldBytes;
     }
@@ -108,7 +111,7 @@ public final class ConnectionMemory {
     void update(ConnectionMeter meter, long bytes) {
         List<ConnectionMeter> victims = List.of();
         synchronized (this) {
-            if (leaving.containsKey(meter)) {
+            if (closing.containsKey(meter)) {
                 return;
             }
             setHeldBytes(meter, bytes);
@@ -124,6 +127,7 @@ public final class ConnectionMemory {
         }
     }
 
+    /** Reports a connection to {@link #onCut}, and closes it abruptly. */
     void cut(ConnectionMeter meter) {
         onCut.accept(meter.channel);
         meter.cut();
@@ -156,22 +160,24 @@ public final class ConnectionMemory {
         ConnectionMeter meter = largest.getKey();
         long bytes = largest.getValue();
         setHeldBytes(meter, 0);
-        leaving.put(meter, bytes);
-        leavingBytes += bytes;
+        closing.put(meter, bytes);
+        closingBytes += bytes;
         return meter;
     }
 
     /**
-     * Whether an owner's connections grow faster than closed ones are freed. A loop reads from all
-     * of its sockets before it frees anything, and compressed headers make megabytes of one read.
+     * Whether the owner's connections that were closed for the limit, but are not freed yet, hold
+     * more than twice the limit. Its connections then grow faster than closing them frees memory.
+     * This can happen because an event loop reads from all of its sockets before it frees anything,
+     * and the compressed headers of one read can expand to megabytes.
      */
     boolean isOverrunBy(Object owner) {
-        if (leavingBytes <= 2 * limitBytes) {
+        if (closingBytes <= 2 * limitBytes) {
             return false;
         }
         synchronized (this) {
             long bytes =
-                    leaving.entrySet().stream()
+                    closing.entrySet().stream()
                             .filter(entry -> entry.getKey().owner.equals(owner))
                             .mapToLong(Map.Entry::getValue)
                             .sum();
@@ -183,9 +189,9 @@ public final class ConnectionMemory {
     @SuppressWarnings("NonAtomicVolatileUpdate") // under the lock
     synchronized void remove(ConnectionMeter meter) {
         setHeldBytes(meter, 0);
-        Long bytes = leaving.remove(meter);
+        Long bytes = closing.remove(meter);
         if (bytes != null) {
-            leavingBytes -= bytes;
+            closingBytes -= bytes;
         }
     }
 }

@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ConnectionMeter extends ChannelDuplexHandler {
     /**
-     * Memory is rounded down to a multiple of this. Any connection may hold less without counting.
+     * A connection's memory is rounded down to a multiple of this. So a connection that holds less
+     * is not counted at all.
      */
     static final int STEP_BYTES = 8 << 10;
 
@@ -31,8 +32,8 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
     static final long RECOUNT_MILLIS = 250;
 
     /**
-     * The most unsent output that counts. More can only come from a response, and the memory budget
-     * charges its call for that.
+     * The most unsent output that is counted here. Only a long response produces more, and the
+     * memory budget already charges its call for that.
      */
     private static final int OUTPUT_BYTES_MAX = 128 << 10;
 
@@ -44,18 +45,29 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
 
     final Channel channel;
     final Object owner;
+
+    /**
+     * Whether the memory budget charges the connection's open gRPC calls, so that their streams
+     * need not count here.
+     */
     final boolean areCallsCharged;
+
     private final ConnectionMemory memory;
 
     /** Each supplier returns the memory that one handler of the connection holds. */
     private final List<LongSupplier> parts = new ArrayList<>(2);
 
-    /** What complete responses have waiting for the socket beyond {@link #OUTPUT_BYTES_MAX}. */
+    /**
+     * The sum, over the unsent responses of {@link #includeUntil}, of the bytes by which each
+     * exceeds {@link #OUTPUT_BYTES_MAX}.
+     */
     private long longResponseBytes;
 
     private long reportedBytes;
     private boolean isRecountPlanned;
     private boolean isRemoved;
+
+    /** Whether the connection has been closed because of its memory. */
     private volatile boolean isCut;
 
     ConnectionMeter(
@@ -125,6 +137,10 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         count();
     }
 
+    /**
+     * Passes a buffer on. If it will have to wait and is mostly empty, a smaller copy is passed on
+     * instead.
+     */
     @Override
     public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) {
         boolean isWasteful =
@@ -201,13 +217,19 @@ public final class ConnectionMeter extends ChannelDuplexHandler {
         return isCut;
     }
 
-    /** Closes the connection because of its memory, and drops what it still reads. Any thread. */
+    /**
+     * Closes the connection because of its memory, and drops what it still reads. Any thread may
+     * call this.
+     */
     void cut() {
         isCut = true;
         var _ = ConnectionHandler.cut(channel);
     }
 
-    /** If the connection has closed, the other handlers have learned that by now. */
+    /**
+     * Stops counting the connection. If it has closed, the other handlers have learned that before
+     * this call, and have freed their memory.
+     */
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
         isRemoved = true;

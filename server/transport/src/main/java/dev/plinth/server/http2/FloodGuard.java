@@ -8,7 +8,8 @@ import java.util.concurrent.TimeUnit;
 /**
  * Ends a connection whose client floods the server with useless frames. These are settings, empty
  * frames, requests for new streams beyond the limit of concurrent streams, and frames that violate
- * the protocol, so that the server must reset their stream. Other clients share the event loop.
+ * the protocol, so that the server must reset their stream. A flood would slow down the other
+ * clients of the same event loop.
  */
 final class FloodGuard {
     /**
@@ -17,7 +18,8 @@ final class FloodGuard {
     static final int USELESS_FRAMES_MAX = 1000;
 
     /**
-     * A frame that violates the protocol counts like this many others, as no good client has any.
+     * A frame that violates the protocol counts as this many useless frames, because a correct
+     * client sends no such frame.
      */
     static final int VIOLATION_WEIGHT = 10;
 
@@ -51,7 +53,7 @@ final class FloodGuard {
     }
 
     /**
-     * Counts a useless frame.
+     * Counts {@code weight} useless frames.
      *
      * @throws Http2Exception if the limit was exceeded within a second
      */
@@ -68,20 +70,26 @@ final class FloodGuard {
         uselessFrames = weight;
     }
 
-    /** Counts a frame that the server writes even if the socket is full. */
+    /**
+     * Records that the server writes a control frame. The frame counts toward {@link
+     * #UNREAD_RESPONSES_MAX} only if the socket is full.
+     */
     void countResponse(boolean isSocketWritable) {
         if (!isSocketWritable) {
             unreadResponses++;
         }
     }
 
-    /** Call this when the socket accepts more, so the client has read what was waiting. */
+    /**
+     * Resets the count of waiting control frames. Call this when the socket becomes writable again,
+     * which shows that the client reads.
+     */
     void forgetResponses() {
         unreadResponses = 0;
     }
 
     /**
-     * Call this after each read.
+     * Checks the count of waiting control frames. Call this after each read.
      *
      * @throws Http2Exception if too many responses wait in memory
      */

@@ -11,14 +11,17 @@ public final class HeaderBlock {
     /** Starts a header whose name and value follow as text, and which the client does not keep. */
     private static final int LITERAL = 0;
 
-    /** The same for the name {@code :status}, which is entry 8 of HPACK's static table. */
+    /**
+     * Starts a {@code :status} header whose value follows as text. The name is entry 8 of HPACK's
+     * static table.
+     */
     private static final int LITERAL_STATUS = 8;
 
     /** Refers to entry 8 as a whole, which is {@code :status: 200}. */
     private static final int STATUS_200 = 0x88;
 
     /** A length starts with seven bits. If all are set, more groups of seven bits follow. */
-    private static final int LOW_BITS = 0x7f;
+    private static final int LOW_SEVEN_BITS = 0x7f;
 
     private static final int MORE_FOLLOWS = 0x80;
 
@@ -42,7 +45,7 @@ public final class HeaderBlock {
             builder.out.write(STATUS_200);
         } else {
             builder.out.write(LITERAL_STATUS);
-            builder.text(Integer.toString(status));
+            builder.writeText(Integer.toString(status));
         }
         return builder;
     }
@@ -60,31 +63,33 @@ public final class HeaderBlock {
         /** Adds a header. Each character becomes one byte. */
         public Builder add(CharSequence name, CharSequence value) {
             out.write(LITERAL);
-            text(name);
-            text(value);
+            writeText(name);
+            writeText(value);
             return this;
         }
 
         /** Ends the block. */
         public HeaderBlock build() {
-            return new HeaderBlock(out.toByteArray(), -1);
+            return new HeaderBlock(out.toByteArray(), /* frequentAt= */ -1);
         }
 
         /**
-         * Ends the block with a header that takes one byte from its second use on a connection.
-         * Only for a few short constants, because all of them must fit into the client's table.
+         * Ends the block with a header that the client adds to its HPACK table. From the block's
+         * second use on a connection, that header takes only one byte. Use this only for a few
+         * short constants, because all of them must fit into the client's table.
          */
         public HeaderBlock buildWithFrequent(String name, String value) {
             int start = out.size();
             return new HeaderBlock(add(name, value).out.toByteArray(), start);
         }
 
-        private void text(CharSequence text) {
+        /** Writes an HPACK string: its length, and then its bytes without Huffman coding. */
+        private void writeText(CharSequence text) {
             AsciiString ascii = AsciiString.of(text);
             int length = ascii.length();
-            out.write(Math.min(length, LOW_BITS));
-            if (length >= LOW_BITS) {
-                for (length -= LOW_BITS; length > LOW_BITS; length >>>= 7) {
+            out.write(Math.min(length, LOW_SEVEN_BITS));
+            if (length >= LOW_SEVEN_BITS) {
+                for (length -= LOW_SEVEN_BITS; length > LOW_SEVEN_BITS; length >>>= 7) {
                     out.write(length | MORE_FOLLOWS);
                 }
                 out.write(length);

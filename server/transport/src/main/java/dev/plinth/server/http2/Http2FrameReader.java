@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  *  +------------+----------+-----------+------------+---------+
  * </pre>
  *
- * <p>A complete frame is read in place, without a copy. If it arrives in several reads, data is
- * passed on in parts, and other frames are copied.
+ * <p>A complete frame is read in place, without a copy. A DATA frame that arrives in several reads
+ * is passed on in parts, and other such frames are copied until they are complete.
  */
 final class Http2FrameReader {
     /** Receives the frames. Buffers are valid only during the call. */
@@ -36,9 +36,10 @@ final class Http2FrameReader {
         void headers(int streamId, ByteBuf block, boolean endsStream) throws Http2Exception;
 
         /**
-         * A part of a request's body.
+         * Receives a part of a request's body.
          *
-         * @param windowBytes what the frame takes of the windows, including its padding
+         * @param windowBytes the bytes that count against the flow-control windows: the data and
+         *     its padding
          */
         void data(int streamId, ByteBuf bytes, int windowBytes, boolean endsStream)
                 throws Http2Exception;
@@ -53,10 +54,11 @@ final class Http2FrameReader {
         void reset(int streamId) throws Http2Exception;
 
         /**
-         * The client's settings, as far as they concern a server.
+         * Receives the client's settings, as far as they concern a server.
          *
          * @param shrinksTable whether the client has made its header table smaller than usual
-         * @param initialWindow the size with which its windows start from now on; -1 for no change
+         * @param initialWindow the size with which the client's stream windows start from now on;
+         *     -1 for no change
          */
         void settings(boolean shrinksTable, int initialWindow) throws Http2Exception;
 
@@ -71,20 +73,26 @@ final class Http2FrameReader {
     private static final byte[] PREFACE =
             "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
 
-    /** Headers that are a little too long only fail their request, not the connection. */
+    /**
+     * The longest header block that does not end the connection. It is a quarter above the limit
+     * for headers, so that headers that are a little too long fail only their request.
+     */
     private static final int BLOCK_BYTES_MAX = RequestHead.BYTES_MAX + RequestHead.BYTES_MAX / 4;
 
     private static final int GO_AWAY_BYTES_MIN = 8;
 
     private final ByteBufAllocator allocator;
     private final Listener listener;
+
+    /** How many bytes of the preface have arrived. */
     private int prefaceBytes;
+
     private boolean hasSettings;
 
     /** The start of a frame whose end has not arrived yet. */
     private @Nullable ByteBuf partial;
 
-    // The frame of data that is being passed on in parts.
+    // The state of the DATA frame that is being passed on in parts.
     private int missingDataBytes;
     private int dataStream;
     private boolean dataEndsStream;
@@ -116,7 +124,7 @@ final class Http2FrameReader {
                 continuePartialFrame(partial, in);
             } else if (missingBytes(in) <= 0) {
                 readFrame(in);
-            } else if (!beginsData(in)) {
+            } else if (!tryBeginDataInParts(in)) {
                 partial = allocator.ioBuffer(in.readableBytes() + missingBytes(in)).writeBytes(in);
             }
         }
@@ -125,7 +133,8 @@ final class Http2FrameReader {
     private void continuePartialFrame(ByteBuf begun, ByteBuf in) throws Http2Exception {
         begun.writeBytes(in, Math.min(missingBytes(begun), in.readableBytes()));
         boolean isWhole = missingBytes(begun) == 0;
-        if (isWhole || (begun.readableBytes() == FRAME_HEADER_LENGTH && beginsData(begun))) {
+        if (isWhole
+                || (begun.readableBytes() == FRAME_HEADER_LENGTH && tryBeginDataInParts(begun))) {
             partial = null;
             try {
                 if (isWhole) {
@@ -141,7 +150,7 @@ final class Http2FrameReader {
      * Consumes the header of an incomplete DATA frame and returns true, if its payload can be
      * passed on in parts. Otherwise it consumes nothing.
      */
-    private boolean beginsData(ByteBuf in) {
+    private boolean tryBeginDataInParts(ByteBuf in) {
         if (in.readableBytes() < FRAME_HEADER_LENGTH || block != null) {
             return false;
         }
@@ -166,6 +175,7 @@ final class Http2FrameReader {
         int length = Math.min(missingDataBytes, in.readableBytes());
         int end = in.readerIndex() + length;
         missingDataBytes -= length;
+        // Narrows the buffer to this part for the listener's call, which saves a slice.
         listener.data(
                 dataStream, in.writerIndex(end), length, dataEndsStream && missingDataBytes == 0);
         in.setIndex(end, limit);
@@ -211,7 +221,7 @@ final class Http2FrameReader {
             removePadding(flags, in);
             listener.data(streamId, in, windowBytes, (flags & Http2Flags.END_STREAM) != 0);
         } else if (type == Http2FrameTypes.HEADERS) {
-            headers(flags, streamId, in);
+            readHeaders(flags, streamId, in);
         } else {
             readControlFrame(type, flags, streamId, in);
         }
@@ -226,7 +236,7 @@ final class Http2FrameReader {
         }
     }
 
-    private void headers(int flags, int streamId, ByteBuf in) throws Http2Exception {
+    private void readHeaders(int flags, int streamId, ByteBuf in) throws Http2Exception {
         removePadding(flags, in);
         if ((flags & Http2Flags.PRIORITY) != 0) {
             checkSize(in.readableBytes() >= Http2CodecUtil.PRIORITY_ENTRY_LENGTH);
@@ -286,7 +296,7 @@ final class Http2FrameReader {
                                 : length % Http2CodecUtil.SETTING_ENTRY_LENGTH == 0);
                 if (!isResponse) {
                     hasSettings = true;
-                    settings(in);
+                    readSettings(in);
                 }
             }
             case Http2FrameTypes.PRIORITY -> {
@@ -306,7 +316,7 @@ final class Http2FrameReader {
         }
     }
 
-    private void settings(ByteBuf entries) throws Http2Exception {
+    private void readSettings(ByteBuf entries) throws Http2Exception {
         boolean shrinksTable = false;
         int initialWindow = -1;
         while (entries.isReadable()) {
@@ -317,7 +327,8 @@ final class Http2FrameReader {
                         shrinksTable |= value < Http2CodecUtil.DEFAULT_HEADER_TABLE_SIZE;
                 case Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE -> {
                     checkWindow(value <= Integer.MAX_VALUE);
-                    // Only the last value counts, because each change goes through all streams.
+                    // Only the last value is passed on, because applying a value can mean a loop
+                    // over all streams.
                     initialWindow = (int) value;
                 }
                 case Http2CodecUtil.SETTINGS_ENABLE_PUSH -> check(value <= 1, "wrong setting");
@@ -335,9 +346,9 @@ final class Http2FrameReader {
         }
     }
 
-    static void check(boolean holds, String otherwise) throws Http2Exception {
+    static void check(boolean holds, String errorText) throws Http2Exception {
         if (!holds) {
-            throw connectionError(PROTOCOL_ERROR, otherwise);
+            throw connectionError(PROTOCOL_ERROR, errorText);
         }
     }
 

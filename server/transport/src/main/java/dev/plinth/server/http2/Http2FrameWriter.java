@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Collects the frames for a client, and passes them to the socket together. Short frames share a
  * buffer, and a {@link ServerStream#newChunk chunk} becomes a frame without a copy. Each buffer
- * fits into one TLS record, so TLS need not copy them together. For the connection's event loop.
+ * fits into one TLS record, so TLS need not copy them together. Only the connection's event loop
+ * uses this class.
  */
 final class Http2FrameWriter {
     private static final int BUFFER_BYTES_MIN = 512;
@@ -34,27 +35,40 @@ final class Http2FrameWriter {
 
     private final ChannelHandlerContext ctx;
 
-    /** The blocks whose frequent header is in the client's table, the oldest first. */
+    /**
+     * The blocks whose last header the client has added to its HPACK table, the oldest first. See
+     * {@link HeaderBlock#frequentAt}.
+     */
     private final List<HeaderBlock> blocksInTable = new ArrayList<>();
 
     private boolean usesTable = true;
 
-    /** Whether the next header block must confirm that the table is no longer used. */
+    /**
+     * Whether the next header block must begin by setting the size of the client's HPACK table to
+     * 0.
+     */
     private boolean owesTableSize;
 
+    /**
+     * The buffer that collects frames; null if no frame has been written since the last one went to
+     * the channel.
+     */
     private @Nullable ByteBuf out;
+
+    /** Whether a buffer has gone to the channel since the last flush. */
     private boolean needsFlush;
 
     /** The stream of the last frame in {@link #out}, if that is a frame of data; otherwise 0. */
     private int dataStream;
 
-    /** Where that frame begins. */
+    /** The offset in {@link #out} at which that DATA frame begins. */
     private int dataAt;
 
     Http2FrameWriter(ChannelHandlerContext ctx) {
         this.ctx = ctx;
         SslHandler tls = ctx.pipeline().get(SslHandler.class);
         if (tls != null) {
+            // With 0, Netty encrypts each buffer as it is, and does not copy buffers together.
             tls.setWrapDataSize(0);
         }
     }
@@ -78,10 +92,13 @@ final class Http2FrameWriter {
         flags |= Http2Flags.END_HEADERS;
         int position = blocksInTable.indexOf(block);
         if (position >= 0) {
+            // The client's table has the last header, so one byte with its index replaces it.
             beginFrame(frequentAt + 1, Http2FrameTypes.HEADERS, flags, streamId)
                     .writeBytes(block.bytes, 0, frequentAt)
                     .writeByte(INDEXED | (NEWEST_INDEX + blocksInTable.size() - 1 - position));
         } else {
+            // Sends the whole block, and marks its last header as one that the client adds to its
+            // table.
             blocksInTable.add(block);
             ByteBuf frame =
                     beginFrame(block.bytes.length, Http2FrameTypes.HEADERS, flags, streamId);
@@ -90,6 +107,7 @@ final class Http2FrameWriter {
         }
     }
 
+    /** Writes a header block without using the client's table, in as many frames as it needs. */
     private void literalHeaders(int streamId, int flags, byte[] block) {
         byte[] bytes = block;
         if (owesTableSize) {
@@ -120,8 +138,9 @@ final class Http2FrameWriter {
     }
 
     /**
-     * Returns a buffer to which the caller must append so much data. If the last frame has data of
-     * the same stream, this extends that frame, because each frame costs the client time.
+     * Returns a buffer to which the caller must append {@code length} bytes of data. If the last
+     * frame has data of the same stream, this extends that frame, because each frame costs the
+     * client time.
      */
     private ByteBuf dataRoom(int streamId, int length) {
         ByteBuf present = out;
@@ -133,6 +152,7 @@ final class Http2FrameWriter {
             dataAt = frame.writerIndex() - FRAME_HEADER_LENGTH;
             return frame;
         }
+        // The first three bytes of a frame are its length.
         return bufferWithRoom(length).setMedium(dataAt, present.getUnsignedMedium(dataAt) + length);
     }
 
@@ -206,6 +226,7 @@ final class Http2FrameWriter {
             return present.isWritable(bytes) ? present : present.capacity(RECORD_BYTES);
         }
         writeBufferToChannel();
+        // If a buffer has already gone out since the last flush, much more will probably follow.
         int usual = needsFlush ? RECORD_BYTES : BUFFER_BYTES_MIN;
         ByteBuf next = ctx.alloc().ioBuffer(Math.max(bytes, usual));
         out = next;

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Applies gRPC's keep-alive rules to a connection: the server pings a silent client, and
- * disconnects a client that pings too often. For the connection's event loop.
+ * disconnects a client that pings too often. Only the connection's event loop uses this class.
  */
 final class KeepAlive {
     /** How many pings may come too early before the connection ends. */
@@ -28,13 +28,20 @@ final class KeepAlive {
     private final Runnable ping;
     private final Runnable giveUp;
     private @Nullable Future<?> timer;
+
+    /** When the client last sent anything. */
     private long heardNanos;
+
     private boolean isPingUnanswered;
     private long lastPingNanos;
+
+    /** The value of {@code turnsTaken} at the client's previous ping; -1 before its first. */
     private long turnsAtLastPing = -1;
+
     private int strikes;
 
     /**
+     * @param ping sends a ping to the client
      * @param giveUp closes the connection
      */
     KeepAlive(
@@ -86,6 +93,7 @@ final class KeepAlive {
         if (settings.pingPauseNanos() == 0) {
             return;
         }
+        // heard() was called for the read that contains this ping, so heardNanos is its time.
         long pauseNanos = heardNanos - lastPingNanos;
         lastPingNanos = heardNanos;
         if (turnsTaken != turnsAtLastPing) {

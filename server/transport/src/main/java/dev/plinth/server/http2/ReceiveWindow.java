@@ -2,7 +2,7 @@ package dev.plinth.server.http2;
 
 /**
  * HTTP/2's flow control for incoming data: counts how many more bytes the client may send on a
- * stream or a connection. For the connection's event loop.
+ * stream or a connection. Only the connection's event loop uses this class.
  */
 final class ReceiveWindow {
     /** How much of a request may wait until the server reads it. */
@@ -30,40 +30,43 @@ final class ReceiveWindow {
     private final int size;
 
     /** How many bytes the client may still send. */
-    private int open;
+    private int allowedBytes;
 
     /**
      * The bytes that the server has consumed since its last window update. Negative if {@link
      * #expect} has granted bytes in advance.
      */
-    private int freed;
+    private int consumedBytes;
 
     private boolean isHeld;
 
     ReceiveWindow(int size) {
         this.size = size;
-        this.open = size;
+        this.allowedBytes = size;
     }
 
     /** Counts received bytes. Returns false if the client was not allowed to send them. */
     boolean take(int bytes) {
-        open -= bytes;
-        return open >= 0;
+        allowedBytes -= bytes;
+        return allowedBytes >= 0;
     }
 
-    /** Counts consumed bytes. Returns how many the client should be granted now; mostly 0. */
+    /**
+     * Counts consumed bytes, and returns the increment for the window update. That is 0 until a
+     * quarter of the window has been consumed, and during a {@link #hold}.
+     */
     int free(int bytes) {
-        freed += bytes;
-        if (freed < size / 4 || isHeld) {
+        consumedBytes += bytes;
+        if (consumedBytes < size / 4 || isHeld) {
             return 0;
         }
-        int granted = freed;
-        open += granted;
-        freed = 0;
+        int granted = consumedBytes;
+        allowedBytes += granted;
+        consumedBytes = 0;
         return granted;
     }
 
-    /** Grants nothing until {@link #expect}. */
+    /** Stops reopening the window until {@link #expect} is called. */
     void hold() {
         isHeld = true;
     }
@@ -74,9 +77,9 @@ final class ReceiveWindow {
      */
     int expect(int bytes) {
         isHeld = false;
-        int granted = Math.max(0, bytes - open);
-        open += granted;
-        freed -= granted;
+        int granted = Math.max(0, bytes - allowedBytes);
+        allowedBytes += granted;
+        consumedBytes -= granted;
         return granted;
     }
 }

@@ -2,8 +2,9 @@ package dev.plinth.server.http2;
 
 /**
  * Remembers how the latest 64 stream numbers of a connection were used. A frame on a closed stream
- * is no error if the server has reset that stream, since the client may not know it yet. Older
- * streams get the same benefit of the doubt.
+ * is no error if the server has reset that stream, since the client may not know it yet. Streams
+ * that are too old to be remembered are treated as if the server had reset them. Clients use only
+ * odd stream numbers.
  */
 final class RecentStreams {
     private int newest = -1;
@@ -12,7 +13,9 @@ final class RecentStreams {
     private long opened;
     private long finished;
 
-    /** The highest stream number so far. Clients number their requests in ascending order. */
+    /**
+     * The highest stream number so far, or -1. Clients number their requests in ascending order.
+     */
     int newest() {
         return newest;
     }
@@ -45,11 +48,15 @@ final class RecentStreams {
         return (finished & bit(streamId)) != 0;
     }
 
-    /** Whether the client has left this number out, which closes the stream. */
+    /**
+     * Whether the client has opened a higher number without using this one. HTTP/2 counts such a
+     * stream as closed.
+     */
     boolean isSkipped(int streamId) {
         return (~opened & bit(streamId)) != 0;
     }
 
+    /** The mask of a stream's bit; 0 if the stream is too old to be remembered. */
     private long bit(int streamId) {
         int age = (newest - streamId) / 2;
         return age < Long.SIZE ? 1L << age : 0;

@@ -44,14 +44,14 @@ public final class RequestHead {
 
     private final Http2Headers collector = new Collector();
     private final DefaultHttp2HeadersDecoder decoder =
-            new DefaultHttp2HeadersDecoder(true, BYTES_MAX) {
+            new DefaultHttp2HeadersDecoder(/* validateHeaders= */ true, BYTES_MAX) {
                 @Override
                 protected Http2Headers newHeaders() {
                     return collector;
                 }
             };
 
-    /** Names and values in turn. */
+    /** The name of the first header, its value, the name of the second, and so on. */
     private AsciiString[] texts = new AsciiString[2 * USUAL_FIELDS_MAX];
 
     private int size;
@@ -62,10 +62,11 @@ public final class RequestHead {
     /**
      * Decodes a block of headers. Call {@link #clear} afterwards, also if this fails.
      *
-     * @throws Http2Exception of the stream if the headers are too long or malformed, or of the
-     *     connection if the block cannot be decoded
+     * @throws Http2Exception a stream error if the headers are too long or malformed, or a
+     *     connection error if the block cannot be decoded
      */
     void decode(int streamId, ByteBuf block) throws Http2Exception {
+        // The decoder passes each header to the collector, which stores it in texts.
         var _ = decoder.decodeHeaders(streamId, block);
     }
 
@@ -90,7 +91,7 @@ public final class RequestHead {
         return bytes + OBJECT_BYTES * size;
     }
 
-    /** By how much the headers are longer than usual; mostly 0. */
+    /** The bytes by which the headers exceed {@link #USUAL_BYTES_MAX}; mostly 0. */
     int extraBytes() {
         return Math.max(0, bytes - USUAL_BYTES_MAX);
     }
@@ -125,17 +126,22 @@ public final class RequestHead {
      * @throws IllegalArgumentException if a name or value is not allowed in HTTP
      */
     public Http2Headers copy() {
-        Http2Headers copy = new DefaultHttp2Headers(true, true, size);
+        Http2Headers copy =
+                new DefaultHttp2Headers(/* validate= */ true, /* validateValues= */ true, size);
         for (int i = 0; i < size; i++) {
             copy.add(name(i), value(i));
         }
         return copy;
     }
 
-    /** Netty's decoder can only fill its own type of headers. It calls nothing but {@code add}. */
+    /**
+     * Stores the decoded headers in the enclosing {@code RequestHead}. It extends Netty's class
+     * because Netty's decoder can fill only its own type. The decoder calls nothing but {@code
+     * add}.
+     */
     private final class Collector extends DefaultHttp2Headers {
         Collector() {
-            super(false, 1);
+            super(/* validate= */ false, /* arraySizeHint= */ 1);
         }
 
         @Override

@@ -73,7 +73,10 @@ abstract sealed class SendQueue permits ServerStream {
     private static final class Buffer extends Part {
         final ByteBuf content;
 
-        /** Whether it is a full chunk of which nothing has been sent. */
+        /**
+         * Whether the content is a full chunk from {@link ServerStream#newChunk}, of which nothing
+         * has been sent.
+         */
         boolean isWholeFrame;
 
         Buffer(ByteBuf content, boolean isWholeFrame) {
@@ -113,17 +116,19 @@ abstract sealed class SendQueue permits ServerStream {
     /** Whether the queue has been too full since it last became ready. */
     private boolean wasFull;
 
-    /** The bytes of data that the last {@link #drain} has written. For the event loop. */
+    /** The bytes of data that the last {@link #drain} has written. Only the event loop uses it. */
     int drainedBytes;
 
-    /** Whether that drain has made the queue ready again. For the event loop. */
+    /**
+     * Whether the last {@link #drain} has made the queue ready again. Only the event loop uses it.
+     */
     boolean hasBecomeReady;
 
     SendQueue(int otherStreams) {
         readyBytes = otherStreams < ROOMY_STREAMS_MAX ? READY_BYTES : CROWDED_READY_BYTES;
     }
 
-    /** Whether only little of the response waits to be sent. */
+    /** Whether so little of the response waits to be sent that the caller should write more. */
     public final boolean isReady() {
         return bytes < readyBytes;
     }
@@ -136,6 +141,7 @@ abstract sealed class SendQueue permits ServerStream {
     public final synchronized void keepShort() {
         isKeptShort = true;
         readyBytes = SHORT_READY_BYTES;
+        // Adding 0 updates readyBytes and wasFull for the new limit.
         addToWaitingBytes(0);
     }
 
@@ -196,7 +202,8 @@ abstract sealed class SendQueue permits ServerStream {
             encoder.encode(item, open.array, open.end, length);
             open.end += length;
         } else {
-            // The more is waiting, the more will probably follow before the event loop comes.
+            // The more is waiting, the more will probably follow before the event loop drains the
+            // queue.
             Bytes part = new Bytes(Math.max(length, (int) Math.min(bytes, DEFAULT_MAX_FRAME_SIZE)));
             encoder.encode(item, part.array, 0, length);
             part.end = length;
@@ -240,6 +247,7 @@ abstract sealed class SendQueue permits ServerStream {
     private void addToWaitingBytes(int more) {
         long sum = bytes + more;
         if (isKeptShort) {
+            // A limit of 1 means that the queue is ready again only when it is empty.
             readyBytes = sum < readyBytes ? SHORT_READY_BYTES : 1;
         }
         bytes = sum;
@@ -265,14 +273,15 @@ abstract sealed class SendQueue permits ServerStream {
         if (body != null) {
             wholeBody = null;
             if (body.length <= left) {
-                out.headers(streamId, requireNonNull(wholeHeaders), false);
+                out.headers(streamId, requireNonNull(wholeHeaders), /* endsStream= */ false);
                 out.data(streamId, body, 0, body.length);
-                out.headers(streamId, requireNonNull(wholeTrailers), true);
+                out.headers(streamId, requireNonNull(wholeTrailers), /* endsStream= */ true);
                 left -= body.length;
             } else {
                 appendRest(wholeHeaders, body, requireNonNull(wholeTrailers));
             }
         }
+        // The loop leaves part at the first part that is not completely written, or at null.
         Part part = first;
         for (; part != null; part = part.next) {
             // If framing fails, the earlier parts must not be released a second time.
@@ -298,7 +307,8 @@ abstract sealed class SendQueue permits ServerStream {
                     continue;
                 }
                 if (left == 0 || (some.isWholeFrame && left < bytesMax)) {
-                    // The next turn may have room for all of it.
+                    // The next drain may have room for the whole buffer. A full chunk then needs no
+                    // copy.
                     break;
                 }
                 length = Math.min(left, length);

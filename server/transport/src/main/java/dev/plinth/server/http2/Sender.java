@@ -13,8 +13,8 @@ import java.util.function.Consumer;
  * Sends the responses of a connection, as far as the client's windows and the socket allow. The
  * streams take turns of one frame each, so a long list does not delay a watch event.
  *
- * <p>All responses that are ready together cost one wake-up of the event loop and one write. Only
- * {@link #wake} is for other threads.
+ * <p>All responses that are ready together cost one wake-up of the event loop and one write. Other
+ * threads may call only {@link #wake}.
  */
 final class Sender implements Runnable {
     /** After this much data, the event loop serves its other connections first. */
@@ -27,7 +27,7 @@ final class Sender implements Runnable {
     private final Consumer<ServerStream> onStall;
 
     /** Streams that have something to send. */
-    private final StreamList turns = new StreamList();
+    private final StreamList awaitingTurn = new StreamList();
 
     /** Streams whose turn came while the connection's window was closed. They go first. */
     private final StreamList awaitingWindow = new StreamList();
@@ -71,11 +71,11 @@ final class Sender implements Runnable {
         this.onStall = onStall;
     }
 
-    /** Reports that a stream has something to send. Any thread. */
+    /** Reports that a stream has something to send. Any thread may call this. */
     void wake(ServerStream stream) {
         if (channel.eventLoop().inEventLoop()) {
             if (!stream.isClosed) {
-                turns.add(stream);
+                awaitingTurn.add(stream);
                 writable();
             }
             return;
@@ -119,7 +119,10 @@ final class Sender implements Runnable {
         }
     }
 
-    /** Call this when the socket accepts more. */
+    /**
+     * Schedules a {@link #run}, unless one is in progress or pending. Call this when the socket
+     * accepts more, or when there is more to send.
+     */
     void writable() {
         if (!isRunning) {
             flushSoon();
@@ -147,15 +150,19 @@ final class Sender implements Runnable {
         stream.sendCredit += increment;
         if (stream.isStalled && window(stream) > 0) {
             stream.isStalled = false;
-            turns.add(stream);
+            awaitingTurn.add(stream);
         }
         return window(stream) <= Integer.MAX_VALUE;
     }
 
-    /** Moves the windows of all streams. Returns false if one has become too large. */
+    /**
+     * Sets the size with which stream windows start, which changes the windows of all open streams
+     * by the same amount. Returns false if a window has become too large.
+     */
     boolean setInitialWindow(int size, StreamTable streams) {
         boolean grows = size > initialStreamWindow;
         initialStreamWindow = size;
+        // Opening by 0 queues each stalled stream whose window is now open, and checks its size.
         return !grows || streams.all().stream().allMatch(stream -> openWindow(stream, 0));
     }
 
@@ -163,7 +170,7 @@ final class Sender implements Runnable {
         return initialStreamWindow + stream.sendCredit;
     }
 
-    /** Call this when a stream has closed. */
+    /** Removes a closed stream from its list, and drops its unsent response. */
     void forget(ServerStream stream) {
         stream.isStalled = false;
         if (stream.list != null) {
@@ -178,7 +185,8 @@ final class Sender implements Runnable {
         try {
             takeWoken();
             for (int sent = 0; sent < ROUND_BYTES && channel.isWritable(); ) {
-                ServerStream stream = hasWindowForWaiting() ? awaitingWindow.poll() : turns.poll();
+                ServerStream stream =
+                        hasWindowForWaiting() ? awaitingWindow.poll() : awaitingTurn.poll();
                 if (stream == null) {
                     break;
                 }
@@ -192,7 +200,9 @@ final class Sender implements Runnable {
         } finally {
             isRunning = false;
         }
-        if ((!turns.isEmpty() || hasWindowForWaiting()) && channel.isWritable() && becomeDue()) {
+        if ((!awaitingTurn.isEmpty() || hasWindowForWaiting())
+                && channel.isWritable()
+                && becomeDue()) {
             // Unlike a plain task, a scheduled one lets the loop look at its sockets first.
             var _ = channel.eventLoop().schedule(this, 0, TimeUnit.NANOSECONDS);
         }
@@ -212,7 +222,7 @@ final class Sender implements Runnable {
         for (int i = 0; i < taken.size(); i++) {
             ServerStream stream = taken.get(i);
             if (!stream.isClosed) {
-                turns.add(stream);
+                awaitingTurn.add(stream);
             }
         }
         taken.clear();
@@ -229,6 +239,7 @@ final class Sender implements Runnable {
         int allowed = Math.clamp(Math.min(window, window(stream)), 0, ServerStream.CHUNK_BYTES_MAX);
         SendQueue.Rest rest = stream.drain(out, stream.id, allowed);
         int sent = stream.drainedBytes;
+        // This may write the delayed answer to a bandwidth ping.
         pings.sent(sent);
         window -= sent;
         stream.sendCredit -= sent;
@@ -241,7 +252,7 @@ final class Sender implements Runnable {
                 stream.isStalled = true;
                 onStall.accept(stream);
             } else {
-                (window > 0 ? turns : awaitingWindow).add(stream);
+                (window > 0 ? awaitingTurn : awaitingWindow).add(stream);
             }
         }
         if (stream.hasBecomeReady && !stream.isClosed && stream.listener != null) {

@@ -24,8 +24,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The server's side of an HTTP/2 connection: its streams, and what each frame does to them. For the
- * connection's event loop. {@link ConnectionHandler} connects it to Netty.
+ * The server's side of an HTTP/2 connection: its streams, and what each frame does to them. Only
+ * the connection's event loop uses this class. {@link ConnectionHandler} connects it to Netty.
  */
 final class ServerConnection implements Http2FrameReader.Listener {
     /** The content of the ping that follows the announcement of a shutdown. */
@@ -47,7 +47,13 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     final int streamWindowBytes;
+
+    /**
+     * The bytes of all DATA frames that have arrived. Other threads read it through {@link
+     * #receivedBytes}.
+     */
     private final AtomicLong dataBytes = new AtomicLong();
+
     final LongSupplier receivedBytes = dataBytes::get;
     private final ChannelHandlerContext ctx;
     private final int streamsMax;
@@ -68,12 +74,15 @@ final class ServerConnection implements Http2FrameReader.Listener {
      * Whether {@link #drain} has begun. That method then ends the connection, and the close of the
      * last stream does not.
      */
-    private boolean isDrained;
+    private boolean hasDrainBegun;
 
     private final RecentStreams recent = new RecentStreams();
 
-    /** The highest stream that was accepted. The client may repeat later requests elsewhere. */
-    private int acceptedStream;
+    /**
+     * The highest stream that was accepted. GOAWAY names it, so that the client can retry the
+     * requests of higher streams elsewhere.
+     */
+    private int lastAcceptedStreamId;
 
     /** The sum of {@link ServerStream#extraHeaderBytes} of the open streams. */
     private int extraHeaderBytes;
@@ -105,11 +114,18 @@ final class ServerConnection implements Http2FrameReader.Listener {
         this.sender = new Sender(ctx.channel(), out, pings, this::responseEnded, this::park);
         this.floodGuard = new FloodGuard(clock);
         this.keepAlive =
-                new KeepAlive(settings, ctx.executor(), clock, () -> sendPing(0), this::cut);
+                new KeepAlive(
+                        settings,
+                        ctx.executor(),
+                        clock,
+                        () -> sendPing(/* content= */ 0),
+                        this::cut);
         this.meter = ConnectionMeter.of(ctx.channel());
         ConnectionMeter.include(ctx.channel(), () -> streamBytes + in.heldBytes());
         out.settings(streamsMax, streamWindowBytes, RequestHead.BYTES_MAX);
-        out.windowUpdate(0, ReceiveWindow.CONNECTION_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
+        out.windowUpdate(
+                /* streamId= */ 0,
+                ReceiveWindow.CONNECTION_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
         out.flush();
     }
 
@@ -174,10 +190,10 @@ final class ServerConnection implements Http2FrameReader.Listener {
                 || extraHeaderBytes + extraBytes > RequestHead.EXTRA_BYTES_MAX
                 || (meter != null && meter.isCut())
                 || state.compareTo(State.DRAINING) >= 0) {
-            refuse(streamId, Http2Error.REFUSED_STREAM, 1);
+            refuse(streamId, Http2Error.REFUSED_STREAM, /* weight= */ 1);
             return;
         }
-        acceptedStream = streamId;
+        lastAcceptedStreamId = streamId;
         extraHeaderBytes += extraBytes;
         ServerStream stream = new ServerStream(this, streamId, extraBytes, streams.size());
         streams.add(stream);
@@ -188,15 +204,16 @@ final class ServerConnection implements Http2FrameReader.Listener {
         StreamListener listener = requests.open(stream, head);
         stream.listener = listener;
         if (stream.isClosed) {
-            listener.closed(false);
+            listener.closed(/* hasResponse= */ false);
         } else if (endsStream) {
-            deliver(stream, Unpooled.EMPTY_BUFFER, true);
+            deliver(stream, Unpooled.EMPTY_BUFFER, /* endsStream= */ true);
         }
     }
 
     /**
-     * See {@link ServerStream#chargedExcept}. It sets the stream's share of the {@link
-     * ConnectionMemory} to this many bytes.
+     * Counts only {@code bytes} for the stream's objects and headers toward the {@link
+     * ConnectionMemory}, because the memory budget charges its call for the rest. Does nothing if
+     * the connection's calls are not charged.
      */
     void chargedExcept(ServerStream stream, int bytes) {
         if ((meter == null || meter.areCallsCharged) && !stream.isClosed) {
@@ -208,7 +225,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     void countResponse(ServerStream stream) {
         if (meter != null && !stream.isClosed) {
             setUncharged(stream, Math.toIntExact(stream.unchargedBytes + stream.waitingBytes()));
-            // Now, because the rest of this read may ask for a thousand more.
+            // Count at once, because the rest of this read may contain a thousand more requests.
             meter.count();
         }
     }
@@ -218,6 +235,10 @@ final class ServerConnection implements Http2FrameReader.Listener {
         stream.unchargedBytes = bytes;
     }
 
+    /**
+     * Handles a HEADERS frame on a stream that is not new. It is valid only as the trailers that
+     * end a request.
+     */
     private void trailers(int streamId, boolean endsStream) throws Http2Exception {
         ServerStream stream = streams.get(streamId);
         if (stream == null) {
@@ -232,7 +253,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         } else if (!endsStream) {
             refuse(streamId, PROTOCOL_ERROR, FloodGuard.VIOLATION_WEIGHT);
         } else {
-            deliver(stream, Unpooled.EMPTY_BUFFER, true);
+            deliver(stream, Unpooled.EMPTY_BUFFER, /* endsStream= */ true);
         }
     }
 
@@ -247,13 +268,15 @@ final class ServerConnection implements Http2FrameReader.Listener {
             throws Http2Exception {
         ServerStream stream = find(streamId);
         checkWindow(window.take(windowBytes));
+        // Only this thread writes the counter, so it needs no atomic addition.
         dataBytes.lazySet(dataBytes.getPlain() + windowBytes);
         if (!bytes.isReadable() && !endsStream) {
             useless();
         }
         if (stream == null) {
             reopenConnectionWindow(windowBytes);
-            // Otherwise, the client has sent this before it learned that the stream is over.
+            // If neither case below applies, the client has sent this data before it learned of the
+            // server's reset, and it is ignored.
             if (recent.isSkipped(streamId)) {
                 refuse(streamId, Http2Error.STREAM_CLOSED, FloodGuard.VIOLATION_WEIGHT);
             } else if (recent.isFinished(streamId)) {
@@ -306,7 +329,10 @@ final class ServerConnection implements Http2FrameReader.Listener {
         }
     }
 
-    /** Returns null for a stream that has closed. */
+    /**
+     * Returns the open stream with this number, or null if it has closed. Fails the connection if
+     * the client cannot have opened that number yet.
+     */
     private @Nullable ServerStream find(int streamId) throws Http2Exception {
         check(
                 streamId % 2 == 1 && streamId <= recent.newest(),
@@ -329,13 +355,17 @@ final class ServerConnection implements Http2FrameReader.Listener {
         reopenConnectionWindow(stream, bytes);
     }
 
+    /** Widens a stream's receive window so that the client can send this many bytes at once. */
     void expect(ServerStream stream, int bytes) {
         if (!stream.isClosed && !stream.hasRequestEnded) {
             sendWindowUpdate(stream.id, stream.receiveWindow().expect(bytes));
         }
     }
 
-    /** Returns a stream's bytes to the connection's window, unless they are parked. */
+    /**
+     * Gives a stream's bytes back to the connection's window, except for those that {@link #park}
+     * has already given back.
+     */
     private void reopenConnectionWindow(ServerStream stream, int bytes) {
         int parked = Math.min(bytes, stream.parkedBytes);
         stream.parkedBytes -= parked;
@@ -344,7 +374,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     private void reopenConnectionWindow(int bytes) {
-        sendWindowUpdate(0, window.free(bytes));
+        sendWindowUpdate(/* streamId= */ 0, window.free(bytes));
     }
 
     private void sendWindowUpdate(int streamId, int bytes) {
@@ -376,19 +406,22 @@ final class ServerConnection implements Http2FrameReader.Listener {
     /**
      * Resets a stream because of what its client has sent.
      *
-     * @param weight as how many useless frames the {@link FloodGuard} counts this
+     * @param weight the number of useless frames that the {@link FloodGuard} counts for this
      * @throws Http2Exception if the client has exceeded that guard's limit
      */
     private void refuse(int streamId, Http2Error reason, int weight) throws Http2Exception {
         floodGuard.count(weight);
         floodGuard.countResponse(channel().isWritable());
         out.reset(streamId, reason);
+        // Closes the stream if it is open, as if the client had reset it. Frames that are still on
+        // their way are then ignored.
         reset(streamId);
         recent.excuse(streamId);
     }
 
     @Override
     public void settings(boolean shrinksTable, int initialWindow) throws Http2Exception {
+        // Every SETTINGS frame counts toward the flood limit, because a client needs only a few.
         useless();
         floodGuard.countResponse(channel().isWritable());
         if (shrinksTable) {
@@ -406,7 +439,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
             keepAlive.pinged(!streams.isEmpty(), sender.turnsTaken());
             floodGuard.countResponse(channel().isWritable());
             if (!pings.take(content)) {
-                out.ping(true, content);
+                out.ping(/* isResponse= */ true, content);
             }
         } else if (content == LAST_PING && state == State.WARNED) {
             refuseFurtherStreams();
@@ -415,12 +448,13 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     private void answerBandwidthPing() {
-        out.ping(true, BandwidthPings.CONTENT);
+        out.ping(/* isResponse= */ true, BandwidthPings.CONTENT);
+        // Flushes the answer. If the sender is running, it flushes at the end of its run.
         sender.writable();
     }
 
     private void sendPing(long content) {
-        out.ping(false, content);
+        out.ping(/* isResponse= */ false, content);
         sender.flushSoon();
     }
 
@@ -441,7 +475,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     @Override
     public void useless() throws Http2Exception {
-        floodGuard.count(1);
+        floodGuard.count(/* weight= */ 1);
     }
 
     private void responseEnded(ServerStream stream) {
@@ -474,12 +508,13 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     /**
      * Tells the client to open no more streams, and closes the connection after the last one.
-     * Requests that are already on their way are still served. They all come before the response to
-     * the ping.
+     * Requests that are already on their way are still served. A ping follows the announcement, and
+     * all those requests arrive before the client's response to it.
      */
     void shutDown() {
         if (state == State.OPEN) {
             state = State.WARNED;
+            // The highest possible stream number means that no request is refused yet.
             out.goAway(Integer.MAX_VALUE, NO_ERROR, SHUTDOWN);
             sendPing(LAST_PING);
         }
@@ -487,7 +522,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
 
     private void refuseFurtherStreams() {
         state = State.DRAINING;
-        out.goAway(acceptedStream, NO_ERROR, SHUTDOWN);
+        out.goAway(lastAcceptedStreamId, NO_ERROR, SHUTDOWN);
     }
 
     /**
@@ -495,8 +530,8 @@ final class ServerConnection implements Http2FrameReader.Listener {
      * whether it has ended.
      */
     boolean drain(boolean isLate) {
-        if (!isDrained) {
-            isDrained = true;
+        if (!hasDrainBegun) {
+            hasDrainBegun = true;
             listeners().forEach(StreamListener::draining);
             shutDown();
         } else if (state == State.WARNED && isLate) {
@@ -519,7 +554,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     private void closeIfDrained() {
-        if (state == State.DRAINING && streams.isEmpty() && !isDrained) {
+        if (state == State.DRAINING && streams.isEmpty() && !hasDrainBegun) {
             state = State.ENDED;
             out.flush();
             ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
@@ -527,13 +562,13 @@ final class ServerConnection implements Http2FrameReader.Listener {
     }
 
     /**
-     * Tells the client why the connection ends. After a flood, it stays open for another second, in
-     * which everything from the client is discarded. This keeps a client from reconnecting in a
-     * loop, which would disturb others as much as its frames did.
+     * Ends the connection, and tells the client why. After a flood, the socket stays open for
+     * another second, in which everything from the client is discarded. This keeps a client from
+     * reconnecting in a loop, which would disturb others as much as its frames did.
      */
     private void fail(Http2Exception cause) {
         String reason = String.valueOf(cause.getMessage());
-        out.goAway(acceptedStream, cause.error(), reason);
+        out.goAway(lastAcceptedStreamId, cause.error(), reason);
         end();
         if (reason.equals(FloodGuard.TOO_MANY_FRAMES)) {
             var _ =
@@ -555,7 +590,7 @@ final class ServerConnection implements Http2FrameReader.Listener {
         var _ = ConnectionHandler.cut(channel());
     }
 
-    /** Closes all streams without a word to the client, and releases all memory. */
+    /** Closes all streams without telling the client, and releases all memory. */
     void end() {
         state = State.ENDED;
         streams.all().forEach(this::close);

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ServerStream extends SendQueue {
     /**
-     * The most data in a chunk. With its frame's header, such a chunk exactly fills a TLS record.
+     * The most data in a chunk, which is a buffer from {@link #newChunk}. With its frame's header,
+     * such a chunk exactly fills a TLS record.
      */
     public static final int CHUNK_BYTES_MAX = Http2FrameWriter.RECORD_BYTES - FRAME_HEADER_LENGTH;
 
@@ -33,7 +34,7 @@ public final class ServerStream extends SendQueue {
 
     final int id;
 
-    /** By how much the request's headers are longer than usual. */
+    /** The bytes by which the request's headers exceed {@link RequestHead#USUAL_BYTES_MAX}. */
     final int extraHeaderBytes;
 
     private final ServerConnection connection;
@@ -108,7 +109,8 @@ public final class ServerStream extends SendQueue {
      * sent more than the window allowed.
      */
     boolean take(int bytes, boolean isLast) {
-        // No window starts smaller than a frame.
+        // A request that ends with its first DATA frame needs no window, because every window
+        // starts larger than a frame.
         return (isLast && receiveWindow == null) || receiveWindow().take(bytes);
     }
 
@@ -193,7 +195,10 @@ public final class ServerStream extends SendQueue {
         readsAfterResponse = true;
     }
 
-    /** Allows the client to send this many more bytes. Only on the event loop. */
+    /**
+     * Reports that the listener has consumed this many bytes of the request, so that the client may
+     * send as many more. Only on the event loop.
+     */
     public void consumed(int bytes) {
         connection.consumed(this, bytes);
     }
@@ -235,7 +240,10 @@ public final class ServerStream extends SendQueue {
         connection.countResponse(this);
     }
 
-    /** Counts the bytes of all requests on this stream's connection. Any thread may read it. */
+    /**
+     * Returns a counter of the body bytes that have arrived on this stream's connection. Any thread
+     * may read it.
+     */
     public LongSupplier connectionBytes() {
         return connection.receivedBytes;
     }

@@ -9,7 +9,8 @@ public interface StreamListener {
      * Receives a part of the request's body. The client may send more once {@link
      * ServerStream#consumed} has been called for these bytes.
      *
-     * @param bytes may be empty; valid only until this method returns, unless it retains a slice
+     * @param bytes may be empty; valid only until this method returns, unless the listener retains
+     *     a slice
      * @param isLast whether the request ends here
      */
     void data(ByteBuf bytes, boolean isLast);
@@ -18,7 +19,7 @@ public interface StreamListener {
     void ready();
 
     /**
-     * The stream is over. Called once, and last.
+     * Reports that the stream has closed. It is called once, and no other call follows.
      *
      * @param hasResponse whether the whole response has been passed to the socket
      */
@@ -28,8 +29,8 @@ public interface StreamListener {
     default void draining() {}
 
     /**
-     * Whether a connection that is being drained should wait for this stream to end. That is false
-     * for streams that may never end, such as watches.
+     * Whether a connection that is being drained should wait for this stream to end. The default is
+     * to wait. Listeners of streams that may never end, such as watches, override this.
      *
      * @param isLate whether the drain has lasted so long that a quick call would have ended
      */
@@ -53,7 +54,7 @@ public interface StreamListener {
     static StreamListener refusing(ServerStream stream, RequestHead head, HeaderBlock response) {
         Runnable respond =
                 () -> {
-                    stream.writeHeaders(response, true);
+                    stream.writeHeaders(response, /* isLast= */ true);
                     stream.flush();
                 };
         if (head.get(AsciiString.of("content-length")) != null) {

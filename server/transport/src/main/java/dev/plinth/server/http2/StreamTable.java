@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A hash table of the open streams of a connection, by their numbers. The streams themselves are
- * the links, so adding a stream allocates no entry. For the connection's event loop.
+ * the links, so adding a stream allocates no entry. Only the connection's event loop uses this
+ * class.
  */
 final class StreamTable {
     /**
@@ -31,6 +32,8 @@ final class StreamTable {
     }
 
     private int bucketOf(int id) {
+        // The table has a power of two of buckets. The shift keeps as many top bits as an index
+        // needs.
         return (id * scatter) >>> Integer.numberOfLeadingZeros(buckets.length - 1);
     }
 
@@ -58,7 +61,7 @@ final class StreamTable {
         buckets[bucket] = stream;
     }
 
-    /** The stream must be in the table. */
+    /** Removes a stream, which must be in the table. */
     void remove(ServerStream stream) {
         int bucket = bucketOf(stream.id);
         ServerStream before = null;
@@ -76,7 +79,7 @@ final class StreamTable {
         size--;
     }
 
-    /** A copy, with the oldest stream first. */
+    /** Returns a new list of all streams, the oldest first. */
     List<ServerStream> all() {
         List<ServerStream> all = new ArrayList<>(size);
         for (ServerStream first : buckets) {

@@ -30,7 +30,7 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
     /** The server closes a connection whose ClientHello is longer. */
     private static final int HELLO_BYTES_MAX = 64 << 10;
 
-    /** How many of the connection's first bytes {@link #findHello} has seen. */
+    /** How many of the connection's first bytes {@link #readHelloLength} has seen. */
     private int startBytes;
 
     /**
@@ -39,14 +39,15 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
      */
     private int helloBytes;
 
-    // The unfinished record. Both are 0 between records.
+    // How many bytes of the unfinished record have arrived, and the payload length from its header.
+    // Both are 0 between records.
     private int recordBytes;
     private int recordLength;
 
     /**
      * The size of the complete records that have arrived since TLS last passed on decrypted data.
      */
-    private long silentBytes;
+    private long undeliveredBytes;
 
     /**
      * The capacity of the latest read's buffer. Even one byte of an unfinished record keeps that
@@ -54,30 +55,33 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
      */
     private int readBufferBytes;
 
-    /** The handler that tells this one about decrypted data. Add it when the handshake is done. */
+    /**
+     * Returns a handler that resets the estimate whenever TLS passes on decrypted data. Add it
+     * behind the TLS handlers when the handshake is done.
+     */
     ChannelHandler behindTls() {
         return new ChannelInboundHandlerAdapter() {
             @Override
             public void handlerAdded(ChannelHandlerContext ctx) {
                 helloBytes = 0;
-                silentBytes = 0;
+                undeliveredBytes = 0;
             }
 
             @Override
             public void channelRead(ChannelHandlerContext ctx, Object message) {
-                silentBytes = 0;
+                undeliveredBytes = 0;
                 ctx.fireChannelRead(message);
             }
         };
     }
 
     /**
-     * The estimate. Complete records count twice, because TLS keeps the parts of a handshake
-     * message both as records and joined.
+     * Returns the estimated memory of the TLS handlers. Complete records count twice, because TLS
+     * keeps the parts of a handshake message both as records and joined.
      */
     long heldBytes() {
         return Math.min(helloBytes, HELLO_BYTES_MAX)
-                + 2 * silentBytes
+                + 2 * undeliveredBytes
                 + (recordBytes == 0 ? 0 : recordBytes + readBufferBytes);
     }
 
@@ -87,14 +91,14 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
             if (startBytes == 0 && in.getByte(in.readerIndex()) != HANDSHAKE) {
                 ConnectionMemory.removeHandler(ctx.channel(), this);
             } else {
-                findHello(in);
+                readHelloLength(in);
                 followRecords(in);
             }
         }
         ctx.fireChannelRead(message);
     }
 
-    private void findHello(ByteBuf in) {
+    private void readHelloLength(ByteBuf in) {
         for (int at = in.readerIndex();
                 startBytes < HELLO_LENGTH_END && at < in.writerIndex();
                 at++) {
@@ -109,7 +113,8 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
         for (int at = in.readerIndex(); at < in.writerIndex(); ) {
             int step = 1;
             if (recordBytes < HEADER_BYTES) {
-                // The last two bytes of a header are the length.
+                // The mask keeps the latest two bytes. At the end of the header, these are the
+                // length.
                 recordLength = (recordLength << Byte.SIZE | in.getUnsignedByte(at)) & 0xFFFF;
             } else {
                 step = Math.min(HEADER_BYTES + recordLength - recordBytes, in.writerIndex() - at);
@@ -117,7 +122,7 @@ final class TlsBacklog extends ChannelInboundHandlerAdapter {
             at += step;
             recordBytes += step;
             if (recordBytes == HEADER_BYTES + recordLength) {
-                silentBytes += recordBytes;
+                undeliveredBytes += recordBytes;
                 recordBytes = 0;
                 recordLength = 0;
             }

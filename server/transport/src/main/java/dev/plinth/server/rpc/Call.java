@@ -46,7 +46,7 @@ public abstract class Call {
      * may block.
      */
     public interface Listener {
-        /** For a call that has ended at its start. */
+        /** Ignores all events. A handler returns this if it has already ended the call. */
         Listener NONE = (_, _, _) -> {};
 
         /**
@@ -74,7 +74,10 @@ public abstract class Call {
             return 0;
         }
 
-        /** Takes over a complete request, in the array from {@link #arrayFor}. */
+        /**
+         * Receives a complete request, in the array from {@link #arrayFor}. The listener may keep
+         * the array.
+         */
         void message(byte[] array, int offset, int length);
 
         /** The client has sent its last request. */
@@ -86,7 +89,10 @@ public abstract class Call {
         /** The call's connection will end soon, and the client will continue on another one. */
         default void draining() {}
 
-        /** The call is over, in whichever way. Called once, and last. */
+        /**
+         * Reports that the call is over, for whatever reason. It is called once, and no other event
+         * follows.
+         */
         default void ended() {}
     }
 
@@ -134,7 +140,10 @@ public abstract class Call {
     /** Changes what {@link Listener#announced} has returned for the request that is arriving. */
     public void memoryChanged(Memory memory) {}
 
-    /** Tells the client that the call is accepted. The first message does that too. */
+    /**
+     * Sends the response's headers, which tell the client that the call is accepted. The first
+     * message does that too.
+     */
     public void sendHeaders() {}
 
     /**
@@ -152,7 +161,9 @@ public abstract class Call {
     /** Ends the call, after the messages so far. */
     public abstract void close(Status status);
 
-    /** Whether the client has taken most of the messages so far. */
+    /**
+     * Whether so little of the earlier messages is still unsent that the service should send more.
+     */
     public abstract boolean isReady();
 
     /**
@@ -167,7 +178,8 @@ public abstract class Call {
     /**
      * A counter that changes by about as many bytes as the client reads of the responses, for
      * detecting a client that has stopped reading. While the call only waits for its turn on a busy
-     * connection, it includes the responses of other calls. Only on the {@link #loop}.
+     * connection, it includes the responses of other calls. The default, for calls that do not
+     * count, is always 0. Call this only on the {@link #loop}.
      */
     public long takenBytes() {
         return 0;
@@ -175,7 +187,8 @@ public abstract class Call {
 
     /**
      * Ends the call without waiting for its client, and drops the messages that it has not taken.
-     * Only on the {@link #loop}. Unlike the other methods, this may call the listener.
+     * Call this only on the {@link #loop}. Unlike the other methods, this may call the listener.
+     * The default only closes the call; a gRPC call overrides it to reset its stream.
      *
      * @param status for the server's log and metrics. The client may only see that the call broke
      */
@@ -189,7 +202,7 @@ public abstract class Call {
     /** The time until the caller's deadline; {@link Long#MAX_VALUE} if there is none. */
     public abstract long nanosLeft();
 
-    /** The error for a request that is longer than its listener allows. */
+    /** The error for a request that is longer than the limit of {@code bytesMax}. */
     public static Status tooLarge(long bytes, int bytesMax) {
         return Status.RESOURCE_EXHAUSTED.withDescription(
                 "grpc: received message larger than max (" + bytes + " vs. " + bytesMax + ")");

@@ -15,12 +15,15 @@ final class CallHeaders {
 
     static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
 
+    /** The headers of a response that is not compressed. */
     static final HeaderBlock PLAIN_HEADERS =
             HeaderBlock.headers(200).buildWithFrequent("content-type", CONTENT_TYPE);
+
+    /** The trailers of a successful call. */
     static final HeaderBlock PLAIN_SUCCESS =
             HeaderBlock.trailers().buildWithFrequent("grpc-status", "0");
 
-    private static final AsciiString BINARY = AsciiString.cached("-bin");
+    private static final AsciiString BINARY_SUFFIX = AsciiString.cached("-bin");
     private static final int TIMEOUT_DIGITS_MAX = 8;
 
     /**
@@ -38,10 +41,11 @@ final class CallHeaders {
      * @throws IllegalArgumentException if the header is binary, and not in base64
      */
     static void checkBinary(AsciiString name, AsciiString values) {
-        if (!name.endsWith(BINARY)) {
+        if (!name.endsWith(BINARY_SUFFIX)) {
             return;
         }
-        // With more values, the last part keeps its commas and is not base64.
+        // If there are more than JOINED_VALUES_MAX values, the last part keeps its commas, and so
+        // fails the check.
         for (String value : values.toString().split(",", JOINED_VALUES_MAX)) {
             try {
                 var _ = Base64.getDecoder().decode(value.strip());
@@ -52,7 +56,7 @@ final class CallHeaders {
     }
 
     /**
-     * Reads a timeout: up to eight digits and a letter for the unit.
+     * Reads a timeout: up to nine digits and a letter for the unit.
      *
      * @throws IllegalArgumentException if it has another form
      */
@@ -88,24 +92,24 @@ final class CallHeaders {
     }
 
     static HeaderBlock headers(boolean isGzip) {
-        return isGzip ? start(200).add("grpc-encoding", "gzip").build() : PLAIN_HEADERS;
+        return isGzip ? startHeaders(200).add("grpc-encoding", "gzip").build() : PLAIN_HEADERS;
     }
 
-    /** The end of a response whose headers have been sent. */
+    /** The trailers that end a response whose headers have been sent. */
     static HeaderBlock trailers(Status status) {
-        return status.isOk() ? PLAIN_SUCCESS : with(HeaderBlock.trailers(), status).build();
+        return status.isOk() ? PLAIN_SUCCESS : withStatus(HeaderBlock.trailers(), status).build();
     }
 
-    /** A whole response without messages. */
+    /** The single header block of a response without messages, which gRPC calls "Trailers-Only". */
     static HeaderBlock trailersOnly(int httpStatus, Status status) {
-        return with(start(httpStatus), status).build();
+        return withStatus(startHeaders(httpStatus), status).build();
     }
 
-    private static HeaderBlock.Builder start(int httpStatus) {
+    private static HeaderBlock.Builder startHeaders(int httpStatus) {
         return HeaderBlock.headers(httpStatus).add("content-type", CONTENT_TYPE);
     }
 
-    private static HeaderBlock.Builder with(HeaderBlock.Builder block, Status status) {
+    private static HeaderBlock.Builder withStatus(HeaderBlock.Builder block, Status status) {
         block.add("grpc-status", Integer.toString(status.getCode().value()));
         String description = status.getDescription();
         return description == null ? block : block.add("grpc-message", escaped(description));

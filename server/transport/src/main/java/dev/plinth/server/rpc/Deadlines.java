@@ -10,14 +10,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ends the calls of a connection at their deadlines, with one timer for all of them. The timer is
- * not moved when a call ends, so calls with the usual timeout set it once per timeout. For the
- * connection's event loop.
+ * Ends the calls of a connection at their deadlines, with one timer for all of them. When the timer
+ * fires, it scans all calls. It is not moved when a call ends, so if all calls have the same
+ * timeout, it is set only about once in that time. Only the connection's event loop uses this
+ * class.
  */
 final class Deadlines implements Runnable {
     /**
-     * After a scan of all calls, the next scan waits this long for each call. So scans take only a
-     * small part of the loop's time, however many calls there are.
+     * The pause between two scans is at least this long, times the number of calls. So scans take
+     * only a small part of the loop's time, however many calls there are.
      */
     private static final long PAUSE_NANOS_PER_CALL = 1000;
 
@@ -31,7 +32,11 @@ final class Deadlines implements Runnable {
     private final List<GrpcCall> calls = new ArrayList<>();
 
     private @Nullable Future<?> timer;
+
+    /** When {@link #timer} fires. */
     private long timerNanos;
+
+    /** The earliest time for the next scan. */
     private long pauseEndNanos;
 
     Deadlines(Channel connection) {
@@ -41,7 +46,7 @@ final class Deadlines implements Runnable {
         connection.closeFuture().addListener(_ -> stopTimer());
     }
 
-    /** The time on the event loop's clock. Any thread. */
+    /** The time on the event loop's clock. Unlike the other methods, this is for any thread. */
     long nowNanos() {
         return clock.nanoTime();
     }
@@ -49,10 +54,11 @@ final class Deadlines implements Runnable {
     void add(GrpcCall call) {
         call.deadlinePlace = calls.size();
         calls.add(call);
-        lookAt(call.deadlineNanos);
+        scheduleScan(call.deadlineNanos);
     }
 
     void remove(GrpcCall call) {
+        // Moves the last call into the place of the removed one, unless they are the same call.
         GrpcCall last = calls.removeLast();
         if (call.deadlinePlace < calls.size()) {
             last.deadlinePlace = call.deadlinePlace;
@@ -63,7 +69,7 @@ final class Deadlines implements Runnable {
     /**
      * Makes sure that a scan runs at this deadline, or at the end of the pause if that is later.
      */
-    private void lookAt(long deadlineNanos) {
+    private void scheduleScan(long deadlineNanos) {
         long nanos = Math.max(deadlineNanos, pauseEndNanos);
         if (timer == null || nanos < timerNanos) {
             stopTimer();
@@ -98,7 +104,7 @@ final class Deadlines implements Runnable {
             }
         }
         if (next != Long.MAX_VALUE) {
-            lookAt(next);
+            scheduleScan(next);
         }
         late.forEach(GrpcCall::expire);
     }

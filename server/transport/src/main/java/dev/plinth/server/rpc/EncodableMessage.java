@@ -11,15 +11,19 @@ import org.jspecify.annotations.Nullable;
 public interface EncodableMessage {
     int size();
 
-    /** Encodes a short message. Must not block. */
+    /** Encodes the message into an array. This is used for short messages, and must not block. */
     void writeTo(byte[] target, int offset);
 
-    /** Encodes a long message. May wait until the call is ready for more. */
+    /**
+     * Encodes the message into a stream. This is used for long messages, and may wait until the
+     * call is ready for more.
+     */
     void writeTo(OutputStream target) throws IOException;
 
     /**
      * The array with the last bytes of a long message, if they are encoded already and never
-     * change; otherwise null. The transport sends that array without copying it.
+     * change; otherwise null. When {@link #writeTo(OutputStream)} writes that array, the transport
+     * queues it without copying it.
      */
     default byte @Nullable [] sharedEnd() {
         return null;

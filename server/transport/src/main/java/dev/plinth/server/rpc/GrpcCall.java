@@ -25,7 +25,8 @@ final class GrpcCall extends IncomingCall {
     /** This call's index in the list of {@link Deadlines}, which maintains it. */
     int deadlinePlace;
 
-    // Guarded by this object's lock.
+    // Whether the response's headers and a message have been written, and whether a long message is
+    // being written now. Guarded by this object's lock.
     private boolean hasHeaders;
     private boolean hasMessage;
     private boolean isWithinMessage;
@@ -45,12 +46,13 @@ final class GrpcCall extends IncomingCall {
     }
 
     /** Sets the call's deadline. Call this before {@link #start}. */
-    void expireAfter(long nanos, Deadlines all) {
-        deadlines = all;
-        deadlineNanos = all.nowNanos() + Math.min(nanos, TIMEOUT_NANOS_MAX);
-        all.add(this);
+    void expireAfter(long nanos, Deadlines connectionDeadlines) {
+        deadlines = connectionDeadlines;
+        deadlineNanos = connectionDeadlines.nowNanos() + Math.min(nanos, TIMEOUT_NANOS_MAX);
+        connectionDeadlines.add(this);
     }
 
+    /** Ends the call because its deadline has passed. */
     void expire() {
         var _ = cancel(Status.DEADLINE_EXCEEDED);
         stream.reset(Http2Error.CANCEL);
@@ -94,13 +96,13 @@ final class GrpcCall extends IncomingCall {
         synchronized (this) {
             writeHeaders();
         }
-        flushStreaming();
+        flushIfStreaming();
     }
 
     private void writeHeaders() {
         if (end == null && !hasHeaders) {
             hasHeaders = true;
-            stream.writeHeaders(CallHeaders.headers(isGzip), false);
+            stream.writeHeaders(CallHeaders.headers(isGzip), /* isLast= */ false);
         }
     }
 
@@ -108,13 +110,16 @@ final class GrpcCall extends IncomingCall {
         return method().getType().serverSendsOneMessage();
     }
 
-    private void flushStreaming() {
+    private void flushIfStreaming() {
         if (!sendsOneMessage()) {
             stream.flush();
         }
     }
 
-    /** A short response takes one array, and no lock is held while it is encoded. */
+    /**
+     * Sends the only message and ends the call. A short, uncompressed message takes a faster path:
+     * it is encoded into one array, without the lock.
+     */
     @Override
     public void respond(EncodableMessage message) {
         if (isGzip || message.size() >= MessageWriter.LONG_BYTES_MIN) {
@@ -130,16 +135,16 @@ final class GrpcCall extends IncomingCall {
         } finally {
             message.release();
         }
-        HeaderBlock first;
+        HeaderBlock unsentHeaders;
         synchronized (this) {
             if (end != null) {
                 return;
             }
             end = Status.OK;
-            first = hasHeaders ? null : CallHeaders.PLAIN_HEADERS;
+            unsentHeaders = hasHeaders ? null : CallHeaders.PLAIN_HEADERS;
         }
         meter.sent(message.size());
-        stream.finish(first, bytes, CallHeaders.PLAIN_SUCCESS);
+        stream.finish(unsentHeaders, bytes, CallHeaders.PLAIN_SUCCESS);
     }
 
     @Override
@@ -187,7 +192,7 @@ final class GrpcCall extends IncomingCall {
             }
         }
         meter.sent(size);
-        flushStreaming();
+        flushIfStreaming();
     }
 
     @Override
@@ -208,8 +213,10 @@ final class GrpcCall extends IncomingCall {
 
     private void writeEnd(Status status) {
         stream.writeHeaders(
-                hasHeaders ? CallHeaders.trailers(status) : CallHeaders.trailersOnly(200, status),
-                true);
+                hasHeaders
+                        ? CallHeaders.trailers(status)
+                        : CallHeaders.trailersOnly(/* httpStatus= */ 200, status),
+                /* isLast= */ true);
     }
 
     @Override
@@ -259,7 +266,8 @@ final class GrpcCall extends IncomingCall {
     public void closed(boolean hasResponse) {
         if (!hasResponse) {
             synchronized (this) {
-                // Also if the handler has closed the call, since its client will never know.
+                // The call counts as cancelled even if the handler has closed it, because its
+                // client will never get that status.
                 end = isCancelled ? end : Status.CANCELLED;
                 isCancelled = true;
             }

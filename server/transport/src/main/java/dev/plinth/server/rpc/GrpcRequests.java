@@ -9,7 +9,10 @@ import io.netty.handler.codec.http2.Http2Exception;
 import io.netty.util.AsciiString;
 import org.jspecify.annotations.Nullable;
 
-/** Starts a call for each gRPC request of a connection, or refuses it. Runs on its event loop. */
+/**
+ * Starts a call for each gRPC request of a connection, or refuses it. Runs on the connection's
+ * event loop.
+ */
 public final class GrpcRequests implements RequestHandler {
     private static final AsciiString METHOD = AsciiString.cached(":method");
     private static final AsciiString PATH = AsciiString.cached(":path");
@@ -24,39 +27,43 @@ public final class GrpcRequests implements RequestHandler {
     private static final int METHOD_NOT_ALLOWED = 405;
     private static final int UNSUPPORTED_MEDIA_TYPE = 415;
 
-    /** Headers up to this size are kept in {@link #latest}. */
+    /** Headers up to this size are kept in {@link #previousHeaders}. */
     private static final int SHARED_HEADER_BYTES_MAX = 4 << 10;
 
     private final MethodTable methods;
     private final Object client;
-    private final @Nullable RequestHandler others;
+    private final @Nullable RequestHandler nonGrpcRequests;
 
     /**
      * The headers of the previous call. The next call shares this object if its headers are the
      * same.
      */
-    private Headers latest = Headers.NONE;
+    private Headers previousHeaders = Headers.NONE;
 
+    /** Null until the first call with a timeout. */
     private @Nullable Deadlines deadlines;
 
     /**
      * Creates the handler for a connection.
      *
-     * @param client see {@link Call#client}
-     * @param others takes the requests whose content type is not gRPC's; null to refuse them
+     * @param client describes the connection's other end; each call returns it from {@link
+     *     Call#client}
+     * @param nonGrpcRequests takes the requests whose content type is not gRPC's; null to refuse
+     *     them
      */
-    public GrpcRequests(MethodTable methods, Object client, @Nullable RequestHandler others) {
+    public GrpcRequests(
+            MethodTable methods, Object client, @Nullable RequestHandler nonGrpcRequests) {
         this.methods = methods;
         this.client = client;
-        this.others = others;
+        this.nonGrpcRequests = nonGrpcRequests;
     }
 
     @Override
     public StreamListener open(ServerStream stream, RequestHead head) throws Http2Exception {
         AsciiString type = value(head, CONTENT_TYPE);
         if (!type.equals(GRPC) && !isGrpcVariant(type)) {
-            if (others != null) {
-                return others.open(stream, head);
+            if (nonGrpcRequests != null) {
+                return nonGrpcRequests.open(stream, head);
             }
             String text = "invalid gRPC request content-type \"" + type + "\"";
             return refuse(stream, head, UNSUPPORTED_MEDIA_TYPE, Status.INTERNAL, text);
@@ -101,12 +108,16 @@ public final class GrpcRequests implements RequestHandler {
         return call;
     }
 
+    /**
+     * Copies a request's headers, or returns {@link #previousHeaders} if they are the same. It
+     * remembers a new copy for the next call, unless it is large.
+     */
     private Headers headers(RequestHead head) {
-        if (latest.areThoseOf(head)) {
-            return latest;
+        if (previousHeaders.areThoseOf(head)) {
+            return previousHeaders;
         }
         Headers headers = Headers.of(head);
-        latest = head.bytes() <= SHARED_HEADER_BYTES_MAX ? headers : Headers.NONE;
+        previousHeaders = head.bytes() <= SHARED_HEADER_BYTES_MAX ? headers : Headers.NONE;
         return headers;
     }
 
@@ -116,12 +127,12 @@ public final class GrpcRequests implements RequestHandler {
     }
 
     /**
-     * Whether a content type is gRPC's in another spelling, or with a suffix as in {@code
-     * application/grpc+proto}.
+     * Whether a content type is gRPC's in any mix of upper and lower case, or with a suffix as in
+     * {@code application/grpc+proto}.
      */
     private static boolean isGrpcVariant(AsciiString type) {
         int length = GRPC.length();
-        return type.regionMatches(true, 0, GRPC, 0, length)
+        return type.regionMatches(/* ignoreCase= */ true, 0, GRPC, 0, length)
                 && (type.length() == length
                         || type.charAt(length) == '+'
                         || type.charAt(length) == ';');

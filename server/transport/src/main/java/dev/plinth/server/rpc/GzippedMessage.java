@@ -9,8 +9,8 @@ import java.util.zip.GZIPOutputStream;
 /** A response that is compressed with gzip, for a client that compresses its requests. */
 final class GzippedMessage implements EncodableMessage {
     /**
-     * Longer messages are sent as they are. The prefix needs the compressed size, so compressing a
-     * list would hold all of it in memory.
+     * Longer messages are sent uncompressed. gRPC puts the compressed size before a message, so
+     * compressing a long list of keys would hold all of it in memory.
      */
     static final int BYTES_MAX = 3 << 20;
 

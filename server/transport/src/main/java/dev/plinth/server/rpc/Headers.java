@@ -8,20 +8,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The headers of a call, without its method and its timeout. Immutable. A client mostly sends the
- * same ones with each call, and these calls share one object.
+ * The headers of a call, without its timeout and without pseudo-headers such as {@code :path}.
+ * Immutable. A client mostly sends the same ones with each call, and these calls share one object.
  */
 public final class Headers {
     public static final Headers NONE = new Headers(new AsciiString[0]);
 
-    /** Names and values in turn. */
+    /** The name of the first header, its value, the name of the second, and so on. */
     private final AsciiString[] texts;
 
     private Headers(AsciiString[] texts) {
         this.texts = texts;
     }
 
-    /** Takes names and values in turn. Names are in lower case. */
+    /** Creates headers from a list of alternating names and values. Names must be in lower case. */
     public static Headers of(List<String> texts) {
         return new Headers(texts.stream().map(AsciiString::of).toArray(AsciiString[]::new));
     }
@@ -80,7 +80,10 @@ public final class Headers {
         return null;
     }
 
-    /** The headers with these names, for a call that is made for the same client. */
+    /**
+     * Returns only the headers with these names, to pass them on to a call that is made on the same
+     * client's behalf.
+     */
     public Headers only(List<String> names) {
         List<String> kept = new ArrayList<>();
         for (String name : names) {
@@ -96,6 +99,7 @@ public final class Headers {
     public int bytes() {
         int bytes = 0;
         for (AsciiString text : texts) {
+            // 16 is a rough figure for the overhead of each name and value.
             bytes += 16 + text.length();
         }
         return bytes;

@@ -37,10 +37,11 @@ abstract class IncomingCall extends Call implements StreamListener {
     static final Logger LOG = System.getLogger(GrpcCall.class.getName());
 
     /**
-     * The array for a message is allocated only after an eighth of the message has arrived.
-     * Otherwise, a few bytes and a reset would make the event loop allocate and clear megabytes.
+     * The array for an incomplete message is allocated only after an eighth of the message has
+     * arrived. Otherwise, a few bytes and a reset would make the event loop allocate and clear
+     * megabytes.
      */
-    private static final int ARRAY_PARTS = 8;
+    private static final int EARLY_ARRAY_DIVISOR = 8;
 
     final ServerStream stream;
     final Meter meter;
@@ -48,7 +49,7 @@ abstract class IncomingCall extends Call implements StreamListener {
     private final MethodTable.Entry entry;
     private Listener listener = Listener.NONE;
 
-    // What is not read yet: first the bytes that had to wait, then the frame that has just arrived.
+    // The unread bytes: first those that had to wait (kept), then the frame that has just arrived.
     private @Nullable KeptBytes kept;
     private ByteBuf frame = Unpooled.EMPTY_BUFFER;
 
@@ -64,6 +65,8 @@ abstract class IncomingCall extends Call implements StreamListener {
     private int length = -1;
 
     private boolean isCompressed;
+
+    /** Whether the current message has memory, as the listener has reported. */
     private Memory memory = Memory.UNRESERVED;
 
     /**
@@ -72,7 +75,7 @@ abstract class IncomingCall extends Call implements StreamListener {
      */
     private int countedBytes;
 
-    // Where that message goes, and how much of it is there.
+    // The array for the current message, the message's offset in it, and how many bytes are filled.
     private byte @Nullable [] array;
     private int offset;
     private int filledBytes;
@@ -92,7 +95,9 @@ abstract class IncomingCall extends Call implements StreamListener {
 
     abstract boolean isOpen();
 
-    /** Ends the call against its handler's will. Any thread. */
+    /**
+     * Ends the call with an error that does not come from its handler. Any thread may call this.
+     */
     abstract void abort(Status status);
 
     /** Starts the handler. */
@@ -100,17 +105,19 @@ abstract class IncomingCall extends Call implements StreamListener {
         try {
             listener = entry.handler().start(this);
         } catch (RuntimeException | Error fault) {
-            failed(fault);
+            abortForFault(fault);
         }
         if (isOpen()) {
-            stream.chargedExcept(0);
+            // From now on, the memory budget charges the call for its stream, so the connection's
+            // limit need not count the stream.
+            stream.chargedExcept(/* bytes= */ 0);
         }
         if (method().getType() != MethodType.UNARY) {
             ready();
         }
     }
 
-    private void failed(Throwable fault) {
+    private void abortForFault(Throwable fault) {
         if (fault instanceof RejectedExecutionException) {
             // A store's threads may stop before its connections close.
             abort(Status.UNAVAILABLE.withDescription("etcdserver: server stopped"));
@@ -136,19 +143,20 @@ abstract class IncomingCall extends Call implements StreamListener {
         }
         wanted += messages;
         if (!isReading && unreadBytes() > 0) {
-            // Not now, because the caller may be within another event of this call.
+            // Read later, because the caller may be within another event of this call.
             later(this::read);
         }
     }
 
     @Override
-    public final void memoryChanged(Memory now) {
+    public final void memoryChanged(Memory newMemory) {
         later(() -> {
             if (isOpen() && length >= 0) {
-                memory = now;
-                if (now == Memory.UNRESERVED) {
+                memory = newMemory;
+                if (newMemory == Memory.UNRESERVED) {
                     giveUpArray();
                 }
+                // Widens the stream's window for the rest of the message.
                 stream.expect(length - filledBytes - unreadBytes());
                 read();
             }
@@ -220,7 +228,7 @@ abstract class IncomingCall extends Call implements StreamListener {
                 abort(Status.INTERNAL.withDescription("unexpected EOF"));
             }
         } catch (RuntimeException | Error fault) {
-            failed(fault);
+            abortForFault(fault);
             release();
         }
         countSpareRoom();
@@ -239,8 +247,10 @@ abstract class IncomingCall extends Call implements StreamListener {
             listener.arrived(more);
         }
         boolean mayFill =
-                memory == Memory.RESERVED && !isCompressed && arrived >= length / ARRAY_PARTS;
-        // The listener may have refused the message.
+                memory == Memory.RESERVED
+                        && !isCompressed
+                        && arrived >= length / EARLY_ARRAY_DIVISOR;
+        // The call may have ended meanwhile, because the listener can refuse an announced message.
         if (memory == Memory.AWAITED || !isOpen() || (arrived < length && !mayFill)) {
             return false;
         }
@@ -261,6 +271,10 @@ abstract class IncomingCall extends Call implements StreamListener {
         return true;
     }
 
+    /**
+     * Moves bytes of the current message into its array, until the array has {@code arrived} of
+     * them. Allocates the array if necessary, and returns it.
+     */
     private byte[] fill(int arrived) {
         byte[] target = array;
         if (target == null) {
@@ -315,6 +329,7 @@ abstract class IncomingCall extends Call implements StreamListener {
                 missing > 0 || (!isEndPending && method().getType().clientSendsOneMessage());
         memory = listener.announced(length, needsMore ? stream.connectionBytes() : null);
         if (memory == Memory.AWAITED) {
+            // Keeps the stream's window from reopening until memoryChanged.
             stream.holdRequest();
         } else if (missing > 0) {
             stream.expect(missing);
@@ -322,6 +337,7 @@ abstract class IncomingCall extends Call implements StreamListener {
         return true;
     }
 
+    /** Decompresses a message and passes it to the listener, or ends the call if that fails. */
     private void unpack(byte[] packed) {
         if (!isGzip) {
             abort(
@@ -370,7 +386,7 @@ abstract class IncomingCall extends Call implements StreamListener {
                 listener.ready();
             }
         } catch (RuntimeException | Error fault) {
-            failed(fault);
+            abortForFault(fault);
         }
     }
 
@@ -381,7 +397,7 @@ abstract class IncomingCall extends Call implements StreamListener {
                 listener.draining();
             }
         } catch (RuntimeException | Error fault) {
-            failed(fault);
+            abortForFault(fault);
         }
     }
 
@@ -391,18 +407,22 @@ abstract class IncomingCall extends Call implements StreamListener {
             case "Watch", "Observe" -> false;
             // These are quick, unless they wait for another client.
             case "Lock", "Campaign" -> !isLate;
+            // A stream of requests may never end.
             default -> method().getType().clientSendsOneMessage();
         };
     }
 
-    /** Call this once, when the stream has closed. */
+    /**
+     * Releases the unread bytes, and reports the end to the meter and the listener. Call this once,
+     * when the stream has closed.
+     */
     final void ended(Status status) {
         release();
         meter.ended(status);
         try {
             listener.ended();
         } catch (RuntimeException | Error fault) {
-            failed(fault);
+            abortForFault(fault);
         }
     }
 }

@@ -7,7 +7,7 @@ import java.util.ArrayDeque;
 /**
  * A queue for the request bytes that an {@link IncomingCall} has received, but cannot pass on yet.
  * It copies them into buffers of its own, because a slice of the socket's buffer would keep the
- * frames of other requests in memory. For the connection's event loop.
+ * frames of other requests in memory. Only the connection's event loop uses this class.
  */
 final class KeptBytes {
     private static final int CHUNK_BYTES_MIN = 256;
@@ -25,7 +25,7 @@ final class KeptBytes {
         return size == 0 ? 0 : chunks.getFirst().readerIndex() + chunks.getLast().writableBytes();
     }
 
-    /** Copies all that is left of a buffer. */
+    /** Moves all readable bytes of a buffer to the end of the queue. */
     void add(ByteBuf bytes, ByteBufAllocator allocator) {
         int capacity =
                 Math.clamp((long) size + bytes.readableBytes(), CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
@@ -43,7 +43,7 @@ final class KeptBytes {
 
     int takeByte() {
         int value = chunks.getFirst().readUnsignedByte();
-        taken(1);
+        finishTake(1);
         return value;
     }
 
@@ -53,13 +53,16 @@ final class KeptBytes {
         while (moved < length && size > 0) {
             int part = Math.min(length - moved, chunks.getFirst().readableBytes());
             chunks.getFirst().readBytes(target, offset + moved, part);
-            taken(part);
+            finishTake(part);
             moved += part;
         }
         return moved;
     }
 
-    private void taken(int bytes) {
+    /**
+     * Counts bytes that were read from the first chunk, and releases that chunk if it is used up.
+     */
+    private void finishTake(int bytes) {
         size -= bytes;
         if (!chunks.getFirst().isReadable()) {
             chunks.remove().release();

@@ -9,23 +9,26 @@ import java.nio.channels.WritableByteChannel;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the messages of a response into its stream, each with gRPC's prefix. Any thread. */
+/**
+ * Writes the messages of a response into its stream, each with gRPC's prefix. Any thread may use
+ * it.
+ */
 final class MessageWriter {
     /** Shorter messages are encoded into the stream's arrays, others into pooled buffers. */
     static final int LONG_BYTES_MIN = 4096;
 
-    private static final ServerStream.Encoder<EncodableMessage> SHORT = new ShortEncoder();
+    private static final ServerStream.Encoder<EncodableMessage> SHORT_ENCODER = new ShortEncoder();
 
     private MessageWriter() {}
 
     static void writeShort(EncodableMessage message, ServerStream stream) {
-        stream.write(message, IncomingCall.PREFIX_BYTES + message.size(), SHORT);
+        stream.write(message, IncomingCall.PREFIX_BYTES + message.size(), SHORT_ENCODER);
     }
 
-    /** A short message with its prefix. */
+    /** Returns a new array with a short message and its prefix. */
     static byte[] encode(EncodableMessage message) {
         byte[] bytes = new byte[IncomingCall.PREFIX_BYTES + message.size()];
-        SHORT.encode(message, bytes, 0, bytes.length);
+        SHORT_ENCODER.encode(message, bytes, 0, bytes.length);
         return bytes;
     }
 
@@ -37,6 +40,10 @@ final class MessageWriter {
         }
     }
 
+    /**
+     * Writes gRPC's prefix: one byte that says whether the message is compressed, and four with its
+     * size.
+     */
     private static void writePrefix(EncodableMessage message, int size, byte[] target, int offset) {
         target[offset] = (byte) (message instanceof GzippedMessage ? 1 : 0);
         target[offset + 1] = (byte) (size >>> 24);
@@ -45,7 +52,10 @@ final class MessageWriter {
         target[offset + 4] = (byte) size;
     }
 
-    /** Sends each full chunk at once, so the message may wait for the client in between. */
+    /**
+     * Writes a long message in chunks. Each full chunk is sent at once, so the message's {@code
+     * writeTo} may wait for the client between chunks.
+     */
     static void writeLong(EncodableMessage message, ServerStream stream) throws IOException {
         byte[] prefix = new byte[IncomingCall.PREFIX_BYTES];
         writePrefix(message, message.size(), prefix, 0);
@@ -65,8 +75,16 @@ final class MessageWriter {
      */
     private static final class Chunks extends OutputStream implements WritableByteChannel {
         private final ServerStream stream;
+
+        /**
+         * The immutable array with the message's last bytes, which is sent without a copy; null if
+         * there is none.
+         */
         private final byte @Nullable [] sharedEnd;
+
+        /** How many bytes of the prefix and the message have not been written yet. */
         private long missingBytes;
+
         private @Nullable ByteBuf filling;
 
         Chunks(ServerStream stream, long bytes, byte @Nullable [] sharedEnd) {
@@ -85,7 +103,8 @@ final class MessageWriter {
         public void write(byte[] bytes, int offset, int length) throws IOException {
             requireRoom(length);
             if (sharedEnd != null) {
-                // What comes before a shared end is short, and needs no pooled buffer.
+                // The shared array is queued as it is. The bytes before it are few, so they are
+                // copied to the heap and not to a pooled buffer.
                 boolean isEnd = bytes == sharedEnd && offset + length == bytes.length;
                 stream.writeShared(
                         isEnd ? bytes : Arrays.copyOfRange(bytes, offset, offset + length),
@@ -96,7 +115,7 @@ final class MessageWriter {
             for (int at = offset, end = offset + length; at < end; ) {
                 ByteBuf chunk = chunk();
                 int part = Math.min(end - at, chunk.writableBytes());
-                filled(chunk.writeBytes(bytes, at, part), part);
+                countAndWriteIfFull(chunk.writeBytes(bytes, at, part), part);
                 at += part;
             }
         }
@@ -108,7 +127,7 @@ final class MessageWriter {
             for (int end = bytes.limit(); bytes.position() < end; ) {
                 ByteBuf chunk = chunk();
                 int part = Math.min(end - bytes.position(), chunk.writableBytes());
-                filled(chunk.writeBytes(bytes.limit(bytes.position() + part)), part);
+                countAndWriteIfFull(chunk.writeBytes(bytes.limit(bytes.position() + part)), part);
             }
             return length;
         }
@@ -128,12 +147,12 @@ final class MessageWriter {
             return chunk;
         }
 
-        private void filled(ByteBuf chunk, int bytes) {
+        private void countAndWriteIfFull(ByteBuf chunk, int bytes) {
             missingBytes -= bytes;
             if (!chunk.isWritable()) {
                 filling = null;
                 stream.writeChunk(chunk);
-                // The call decides when the end of a message is sent.
+                // The last chunk is not flushed here, because the call decides when to send it.
                 if (missingBytes > 0) {
                     stream.flush();
                 }

@@ -2,11 +2,14 @@ package dev.plinth.server.rpc;
 
 import io.grpc.Status;
 
-/** Observes the calls of one method, for metrics and traces. Any thread. */
+/** Observes the calls of one method, for metrics and traces. Any thread may call it. */
 public interface Meter {
     Meter NONE = new Meter() {};
 
-    /** A call begins. Returns what observes it: this, unless something is kept for each call. */
+    /**
+     * Reports that a call begins, and returns the meter for that call's further events. A meter
+     * that keeps no state for each call returns itself.
+     */
     default Meter started(Headers headers) {
         return this;
     }
@@ -19,7 +22,7 @@ public interface Meter {
 
     default void sent(int bytes) {}
 
-    /** Called once for each call. */
+    /** Reports the end of a call, exactly once. */
     default void ended(Status status) {}
 
     static Meter both(Meter first, Meter second) {

@@ -10,7 +10,7 @@ import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The methods of a listener, by their paths. Immutable. */
+/** The gRPC methods that one port of the server offers, by their HTTP paths. Immutable. */
 public final class MethodTable {
     /**
      * A method with everything that its calls need.
@@ -55,7 +55,7 @@ public final class MethodTable {
         return methods.get(path);
     }
 
-    /** The method with the same name; null if there is none. */
+    /** The entry for the method with this descriptor's full name; null if there is none. */
     public @Nullable Entry find(MethodDescriptor<?, ?> method) {
         return find(path(method));
     }

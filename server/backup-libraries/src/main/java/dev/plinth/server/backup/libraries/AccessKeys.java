@@ -28,6 +28,7 @@ interface AccessKeys {
         return switch (source) {
             case GivenKey given -> () -> given;
             case S3Location.KeyInFile(Path file, String profile) -> {
+                // Read the file once now, to fail early.
                 var _ = read(file, profile);
                 // The file is read for each request, so that its key can be replaced.
                 yield () -> read(file, profile);
@@ -50,7 +51,7 @@ interface AccessKeys {
                             .map(found -> found.properties())
                             .orElse(Map.of());
         } catch (RuntimeException e) {
-            // Only the number of the line, so that the parser cannot quote a secret.
+            // Pass on only the line number, because the parser's message may quote a secret.
             Matcher line = Pattern.compile(" on line \\d+").matcher(String.valueOf(e.getMessage()));
             throw new IOException(
                     "%s: expected [PROFILE] and then NAME = VALUE%s"

@@ -16,13 +16,19 @@ import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 
 /**
  * Tells the AWS SDK where the bucket is, if the backup's URL has an endpoint. The SDK's own rules
- * accept no underscore in a host, and silently put some buckets into the path. Any thread.
+ * accept no underscore in a host, and silently put some buckets' names into the path instead of the
+ * host. Any thread.
  */
 final class BucketAddress implements S3EndpointProvider {
     private final S3Location location;
+
+    /**
+     * The addresses at which the bucket may be: below the endpoint, and the endpoint itself if it
+     * seems to name the bucket already.
+     */
     private final List<S3Endpoint> places;
 
-    /** Null while there are two places to choose from. */
+    /** The bucket's address; null until {@link #find} has chosen between two places. */
     private volatile @Nullable S3Endpoint chosen;
 
     BucketAddress(S3Location location, S3Endpoint endpoint) {
@@ -68,7 +74,8 @@ final class BucketAddress implements S3EndpointProvider {
             failure = e;
         }
         try {
-            // A server's root responds with its buckets, and that list has no such field.
+            // Only a bucket's listing has the field IsTruncated. A server's root responds with a
+            // list of its buckets, which lacks it.
             if (list(client, places.getLast()).isTruncated() != null) {
                 chosen = places.getLast();
                 return;
@@ -77,7 +84,8 @@ final class BucketAddress implements S3EndpointProvider {
             failure = failure instanceof NoSuchKeyException ? e : failure;
         }
         if (failure != null) {
-            // Not the exception itself: to the caller, a missing key would mean a missing object.
+            // Wrap the exception, because the caller would take a NoSuchKeyException for a missing
+            // object.
             throw new IllegalStateException(
                     "found the bucket neither at %s nor at %s: %s"
                             .formatted(places.getFirst(), places.getLast(), failure.getMessage()),

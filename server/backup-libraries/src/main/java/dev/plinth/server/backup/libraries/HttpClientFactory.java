@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Prepares the HTTP connections to S3 and to credential services, with timeouts, the trusted CAs,
- * and the proxy that the environment variables choose. The AWS SDK has other rules for proxies than
- * Go, and only knows the CAs of Java. Any thread.
+ * and the proxy that the environment variables choose. The AWS SDK is not left to do this, because
+ * it reads the proxy variables differently from Go programs, and only knows Java's CAs. Any thread.
  */
 final class HttpClientFactory {
     private static final int CONNECT_MILLIS = 5_000;
@@ -61,7 +61,7 @@ final class HttpClientFactory {
         }
     }
 
-    /** A connection that follows the proxy variables. */
+    /** Returns a connection, through the proxy that the variables choose for the URI, if any. */
     HttpURLConnection open(URI uri) throws IOException {
         URL url = uri.toURL();
         ProxyVariables.Proxy proxy = proxyFor(url);
@@ -78,12 +78,18 @@ final class HttpClientFactory {
         return prepare(connection);
     }
 
-    /** A connection to a service of this machine, which a proxy could not reach. */
+    /**
+     * Returns a connection without a proxy. It is for services of this machine, which a proxy could
+     * not reach.
+     */
     HttpURLConnection openDirectly(URI uri) throws IOException {
         return prepare((HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY));
     }
 
-    /** The proxy for a URL, or null. Fails for those that Java's HTTP client cannot use. */
+    /**
+     * Returns the proxy for a URL; null if there is none. Fails for a proxy that Java's HTTP client
+     * cannot use.
+     */
     ProxyVariables.@Nullable Proxy proxyFor(URL url) throws IOException {
         int port = url.getPort() < 0 ? url.getDefaultPort() : url.getPort();
         ProxyVariables.Proxy proxy =
@@ -106,7 +112,8 @@ final class HttpClientFactory {
      */
     private void logIn(HttpURLConnection connection, ProxyVariables.Proxy proxy) {
         if (connection instanceof HttpsURLConnection) {
-            connection.setAuthenticator(logins.computeIfAbsent(proxy, HttpClientFactory::login));
+            connection.setAuthenticator(
+                    logins.computeIfAbsent(proxy, HttpClientFactory::authenticatorFor));
         } else {
             byte[] login = (proxy.user() + ":" + proxy.password()).getBytes(UTF_8);
             connection.setRequestProperty(
@@ -114,7 +121,7 @@ final class HttpClientFactory {
         }
     }
 
-    private static Authenticator login(ProxyVariables.Proxy proxy) {
+    private static Authenticator authenticatorFor(ProxyVariables.Proxy proxy) {
         return new Authenticator() {
             @Override
             protected @Nullable PasswordAuthentication getPasswordAuthentication() {
@@ -128,7 +135,7 @@ final class HttpClientFactory {
     private HttpURLConnection prepare(HttpURLConnection connection) throws IOException {
         connection.setConnectTimeout(CONNECT_MILLIS);
         connection.setReadTimeout(READ_MILLIS);
-        // A redirection would take tokens to another server.
+        // Following a redirect would send tokens to another server.
         connection.setInstanceFollowRedirects(false);
         if (connection instanceof HttpsURLConnection secure) {
             secure.setSSLSocketFactory(tls());

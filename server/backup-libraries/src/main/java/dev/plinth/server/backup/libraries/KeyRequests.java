@@ -28,7 +28,8 @@ import software.amazon.awssdk.protocols.query.unmarshall.XmlElement;
 /**
  * Asks a credential service for a temporary S3 access key: STS, the agent of EKS or ECS, or EC2's
  * metadata service. The AWS SDK's providers are not used: they take addresses from the process's
- * environment, system properties and home directory, and fall back to others. One thread at a time.
+ * environment, system properties and home directory, and fall back to other sources of keys. One
+ * thread at a time.
  */
 final class KeyRequests {
     private static final int RESPONSE_BYTES_MAX = 64 << 10;
@@ -39,7 +40,7 @@ final class KeyRequests {
     private final HttpClientFactory connections;
 
     /** The tokens of the current attempt, which a service may repeat in an error. */
-    private final List<String> sent = new ArrayList<>();
+    private final List<String> sentSecrets = new ArrayList<>();
 
     /** Fails if the file with the token cannot be read. */
     KeyRequests(KeyService service, HttpClientFactory connections) throws IOException {
@@ -49,7 +50,7 @@ final class KeyRequests {
     }
 
     Expiring fetch() throws IOException {
-        sent.clear();
+        sentSecrets.clear();
         try {
             return switch (service) {
                 case WebIdentity identity -> assumeRole(identity);
@@ -57,9 +58,9 @@ final class KeyRequests {
                 case InstanceRole _ -> askMetadataService();
             };
         } catch (IOException | IllegalArgumentException e) {
-            // Without the query, which may have a token, and without the cause for the same reason.
+            // Leave out the URL's query and the cause, because both may contain a token.
             String url = service.url().toString().replaceFirst("\\?.*", "");
-            throw new IOException("no key from " + url + ": " + S3Errors.text(e, sent));
+            throw new IOException("no key from " + url + ": " + S3Errors.text(e, sentSecrets));
         }
     }
 
@@ -85,18 +86,20 @@ final class KeyRequests {
     }
 
     /** Returns the token, and remembers it so that error messages can hide it. */
-    private String sending(String token) {
-        sent.add(token);
+    private String rememberSecret(String token) {
+        sentSecrets.add(token);
         return token;
     }
 
     private Expiring assumeRole(WebIdentity identity) throws IOException {
+        // An error may quote the token in either form, so it is remembered before and after the
+        // encoding.
         String form =
                 "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName="
                         + encode(identity.session())
                         + (identity.role().isEmpty() ? "" : "&RoleArn=" + encode(identity.role()))
                         + "&WebIdentityToken="
-                        + sending(encode(sending(ownToken())));
+                        + rememberSecret(encode(rememberSecret(ownToken())));
         HttpURLConnection request = connections.open(identity.url());
         request.setRequestProperty("Content-Type", "application/x-www-form-urlencoded");
         String response = send(request, "POST", form);
@@ -115,7 +118,7 @@ final class KeyRequests {
 
     private Expiring askAgent() throws IOException {
         HttpURLConnection request = connections.openDirectly(service.url());
-        String token = sending(ownToken());
+        String token = rememberSecret(ownToken());
         if (!token.isEmpty()) {
             request.setRequestProperty("Authorization", token);
         }
@@ -130,7 +133,7 @@ final class KeyRequests {
         request.setRequestProperty("X-aws-ec2-metadata-token-ttl-seconds", "60");
         String session;
         try {
-            session = sending(send(request, "PUT", "").strip());
+            session = rememberSecret(send(request, "PUT", "").strip());
         } catch (SocketTimeoutException e) {
             throw new IOException(
                     "timed out. In a container, the instance needs a hop limit of 2 for metadata",
@@ -173,6 +176,7 @@ final class KeyRequests {
         try (InputStream in = isOk ? request.getInputStream() : request.getErrorStream()) {
             String body = in == null ? "" : new String(in.readNBytes(RESPONSE_BYTES_MAX), UTF_8);
             if (!isOk) {
+                // Strip the tags of an XML error, and keep its text.
                 throw new IOException("status " + status + " " + body.replaceAll("<[^>]*+>", " "));
             }
             return body;

@@ -20,7 +20,7 @@ final class RenewedKeys implements AccessKeys {
      */
     private static final long PAUSE_SECONDS_MAX = 600;
 
-    /** A key from a service. */
+    /** A key from a service, and the time at which it expires. */
     record Expiring(GivenKey key, Instant end) {}
 
     /** Asks the service. */
@@ -31,8 +31,8 @@ final class RenewedKeys implements AccessKeys {
     private final Source source;
     private final InstantSource clock;
     private @Nullable Expiring held;
-    private Instant asked = Instant.MIN;
-    private Instant due = Instant.MIN;
+    private Instant lastAskedAt = Instant.MIN;
+    private Instant renewAt = Instant.MIN;
 
     RenewedKeys(Source source, InstantSource clock) {
         this.source = source;
@@ -42,19 +42,21 @@ final class RenewedKeys implements AccessKeys {
     @Override
     public synchronized GivenKey current() throws IOException {
         Instant now = clock.instant();
-        if (held != null && now.isBefore(due) && !now.isBefore(asked)) {
+        // The last condition renews the key if the clock was set back.
+        if (held != null && now.isBefore(renewAt) && !now.isBefore(lastAskedAt)) {
             return held.key();
         }
         try {
             held = source.fetch();
         } catch (IOException e) {
+            // Keep using the old key until it expires.
             if (held == null || !now.isBefore(held.end())) {
                 throw e;
             }
         }
         long half = Duration.between(now, held.end()).toSeconds() / 2;
-        asked = now;
-        due = now.plusSeconds(Math.clamp(half, PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX));
+        lastAskedAt = now;
+        renewAt = now.plusSeconds(Math.clamp(half, PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX));
         return held.key();
     }
 }

@@ -34,7 +34,10 @@ import software.amazon.awssdk.services.s3.S3ClientBuilder;
  * credentials and settings.
  */
 final class S3Clients implements AutoCloseable {
-    /** Also ends an upload whose bytes the server no longer accepts. */
+    /**
+     * The time limit for one attempt at a request. Unlike the read timeout, it also ends an upload
+     * whose bytes the server no longer accepts.
+     */
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofMinutes(2);
 
     private final S3Location location;
@@ -42,13 +45,19 @@ final class S3Clients implements AutoCloseable {
     private final AccessKeys keys;
     private final @Nullable BucketAddress address;
 
-    /** The current key and the one before it, which a request under way may still have. */
-    private final Deque<GivenKey> used = new ArrayDeque<>();
+    /**
+     * The current key and the one before it, which a request under way may still have. Error
+     * messages hide both.
+     */
+    private final Deque<GivenKey> recentKeys = new ArrayDeque<>();
 
     /** The proxy of the latest request, for error messages. */
     private volatile ProxyVariables.@Nullable Proxy proxy;
 
-    /** Made at the first request, because that takes a second, which must not delay a start. */
+    /**
+     * The client. It is only made at the first request, because making it takes a second, which
+     * must not delay a start.
+     */
     private @Nullable S3Client client;
 
     /** Fails if a file of the location is unusable. Makes no request. */
@@ -69,11 +78,14 @@ final class S3Clients implements AutoCloseable {
         return ready;
     }
 
-    /** What went wrong with a request, without secrets. */
+    /** Describes what went wrong with a request, without secrets. */
     String explain(RuntimeException failure) {
         List<String> secrets;
-        synchronized (used) {
-            secrets = used.stream().flatMap(key -> Stream.of(key.token(), key.secret())).toList();
+        synchronized (recentKeys) {
+            secrets =
+                    recentKeys.stream()
+                            .flatMap(key -> Stream.of(key.token(), key.secret()))
+                            .toList();
         }
         ProxyVariables.Proxy through = proxy;
         return S3Errors.text(failure, secrets) + (through == null ? "" : "; proxy: " + through);
@@ -105,7 +117,8 @@ final class S3Clients implements AutoCloseable {
         if (endpoint == null) {
             return builder.forcePathStyle(location.style() == S3Location.Style.PATH).build();
         }
-        // The SDK's rules see a server that is not Amazon's, and BucketAddress replaces its name.
+        // The SDK only gets a stand-in host, so that its rules treat the server as not Amazon's.
+        // BucketAddress then puts in the real address.
         URI standIn =
                 URI.create(
                         new S3Endpoint(endpoint.scheme(), "localhost", endpoint.port(), "")
@@ -132,11 +145,11 @@ final class S3Clients implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException(e.getMessage(), e);
         }
-        synchronized (used) {
-            if (!used.contains(key)) {
-                used.addFirst(key);
-                if (used.size() > 2) {
-                    used.removeLast();
+        synchronized (recentKeys) {
+            if (!recentKeys.contains(key)) {
+                recentKeys.addFirst(key);
+                if (recentKeys.size() > 2) {
+                    recentKeys.removeLast();
                 }
             }
         }

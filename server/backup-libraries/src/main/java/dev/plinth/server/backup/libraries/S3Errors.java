@@ -55,6 +55,8 @@ final class S3Errors {
                 return ". Unknown host: " + message;
             }
             if (cause instanceof S3Exception refusal && refusal.awsErrorDetails() != null) {
+                // S3 names the region in other refusals too, but only a redirect or a bad request
+                // means that the region was wrong.
                 return refusal.awsErrorDetails()
                         .sdkHttpResponse()
                         .firstMatchingHeader("x-amz-bucket-region")

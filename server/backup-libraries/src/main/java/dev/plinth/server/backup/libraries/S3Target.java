@@ -27,14 +27,17 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 /**
  * A {@link Target} that stores a backup in an S3 bucket. Objects have a few MiB, far below the 5 GB
  * of a single PUT, so there are no multipart uploads that could be left unfinished. A response
- * lists at most 1,000 names.
+ * lists at most 1,000 names, so a listing may take several requests.
  */
 final class S3Target implements Target {
     private final S3Clients clients;
     private final String bucket;
     private final String prefix;
 
-    /** Folders at the top that had an object, and in which we have deleted nothing since. */
+    /**
+     * The cache of {@link #hasObjects}: top-level folders that had an object, and in which this
+     * target has deleted nothing since.
+     */
     private final Set<String> foldersInUse = ConcurrentHashMap.newKeySet();
 
     S3Target(S3Location location) throws IOException {
@@ -72,7 +75,10 @@ final class S3Target implements Target {
                                         body));
     }
 
-    /** A bucket with Object Lock demands a checksum, and this is the one that all servers know. */
+    /**
+     * Returns the MD5 of an upload in base64. A bucket with Object Lock demands a checksum, and MD5
+     * is the one that all servers know.
+     */
     private static String md5(byte[] data, int length) throws IOException {
         try {
             MessageDigest digest = MessageDigest.getInstance("MD5");
@@ -166,7 +172,7 @@ final class S3Target implements Target {
         try {
             return request.apply(clients.ready());
         } catch (RuntimeException e) {
-            // Without the cause, whose message may have secrets.
+            // Leave out the cause, because its message may contain secrets.
             throw new IOException(url(name) + ": " + clients.explain(e));
         }
     }

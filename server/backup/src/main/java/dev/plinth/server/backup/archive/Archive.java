@@ -15,10 +15,13 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads, writes and lists the objects of a backup in a {@link Target}: labels, copies, their parts
- * and drafts, and deltas. A segment is a folder with copies and changes of one cluster; {@link
- * SegmentListing} joins segments to histories. Any thread may read, but each writing thread needs
- * its own instance.
+ * Reads, writes and lists the objects of a backup in a {@link Target}. Any thread may read, but
+ * each writing thread needs its own instance.
+ *
+ * <p>A <em>segment</em> is a folder with the objects of one cluster, and has a <em>label</em> that
+ * describes it. A <em>copy</em> of the whole database consists of <em>parts</em>, and a
+ * <em>draft</em> describes a copy in progress. A <em>delta</em> has the changes of consecutive log
+ * entries. {@link SegmentListing} joins segments into histories.
  */
 public final class Archive {
     /** The folder with the backups of keyspaces. No segment has such a name. */
@@ -28,12 +31,19 @@ public final class Archive {
     private static final int ALL = Integer.MAX_VALUE;
     private static final Gson JSON = new Gson();
 
-    /** A stored part, whether or not its copy is complete. */
+    /**
+     * A stored part, whether or not its copy is complete.
+     *
+     * @param run the ID of the {@link Copy.Run} that it belongs to
+     */
     public record Part(String name, String run, long bytes) {}
 
-    /** Deltas in the order of their ends. They are listed page by page. */
+    /**
+     * An iterator over deltas, in the order of their last entries. It lists the target page by
+     * page.
+     */
     public interface Deltas {
-        /** Null after the last one. */
+        /** Returns the next delta; null after the last one. */
         @Nullable Delta next() throws IOException;
     }
 
@@ -41,7 +51,12 @@ public final class Archive {
     private final Libraries libraries;
     private final @Nullable KeyFile keys;
     private final Envelope envelope;
-    private final Envelope clear;
+    private final Envelope unencryptedEnvelope;
+
+    /**
+     * The IDs of the keys, with the one that encrypts first. Without keys, it has only the empty
+     * ID.
+     */
     private final List<String> keyIds;
 
     /**
@@ -52,7 +67,7 @@ public final class Archive {
         this.libraries = libraries;
         this.keys = keys;
         this.envelope = new Envelope(libraries, keys);
-        this.clear = new Envelope(libraries, null);
+        this.unencryptedEnvelope = new Envelope(libraries, /* keys= */ null);
         this.keyIds =
                 keys == null
                         ? List.of("")
@@ -61,9 +76,9 @@ public final class Archive {
                                 .toList();
     }
 
-    /** The same target, for reading what is not encrypted. */
+    /** Returns an archive of the same target without keys, for reading what is not encrypted. */
     public Archive withoutKeys() {
-        return new Archive(target, libraries, null);
+        return new Archive(target, libraries, /* keys= */ null);
     }
 
     /** The names of the keyspaces that have a backup beside this one, in order. */
@@ -79,7 +94,7 @@ public final class Archive {
     /** Frees the memory that writing has needed. Only for the thread that writes. */
     public void dropBuffer() {
         envelope.dropBuffer();
-        clear.dropBuffer();
+        unencryptedEnvelope.dropBuffer();
     }
 
     /** The ID of the key that encrypts; empty if there is none. */
@@ -91,6 +106,7 @@ public final class Archive {
         return keyIds.contains(id);
     }
 
+    /** Makes a name for a new segment. Nothing is stored yet. */
     public String newSegment(long millis, RandomGenerator random) {
         return Ids.make(millis, random) + (keyId().isEmpty() ? "" : Ids.ENCRYPTED);
     }
@@ -101,20 +117,22 @@ public final class Archive {
     }
 
     /**
-     * The label of a segment. Null if it has none, as in release 0.3.
+     * Reads the label of a segment. Returns null if it has none, as in release 0.3.
      *
      * @throws BadObjectException if it is damaged
      */
     public @Nullable SegmentLabel label(String segment) throws IOException {
-        return note(SegmentLabel.name(segment), SegmentLabel.class);
+        return readJson(SegmentLabel.name(segment), SegmentLabel.class);
     }
 
     /** The complete copies of a segment, oldest first. */
     public List<Copy> copies(String segment) throws IOException {
         List<Copy> copies = new ArrayList<>();
-        for (Target.Item item : target.list(segment + Copy.FOLDER, "", ALL)) {
+        for (Target.Item item : target.list(segment + Copy.FOLDER, /* after= */ "", ALL)) {
             Copy copy = Copy.of(segment, item);
             if (copy != null && item.name().endsWith(Copy.RESUMED)) {
+                // The object of a resumed copy lists the earlier parts, in the form of a draft. The
+                // parsed copy does not know them yet, so its name lacks the suffix.
                 CopyDraft draft = intactDraft(copy.name() + Copy.RESUMED);
                 copy =
                         draft == null
@@ -131,20 +149,20 @@ public final class Archive {
 
     /** The IDs of the copies in a segment that have a draft, whether they were finished or not. */
     public List<String> drafts(String segment) throws IOException {
-        return target.list(segment + CopyDraft.FOLDER, "", ALL).stream()
+        return target.list(segment + CopyDraft.FOLDER, /* after= */ "", ALL).stream()
                 .map(Target.Item::name)
                 .filter(Ids.COPY.asMatchPredicate())
                 .toList();
     }
 
-    /** Null if the draft is missing or damaged. */
+    /** Reads the draft of a copy; null if it is missing or damaged. */
     public @Nullable CopyDraft draft(String segment, String id) throws IOException {
         return intactDraft(CopyDraft.name(segment, id));
     }
 
     private @Nullable CopyDraft intactDraft(String name) throws IOException {
         try {
-            return note(name, CopyDraft.class);
+            return readJson(name, CopyDraft.class);
         } catch (BadObjectException _) {
             return null;
         }
@@ -153,7 +171,7 @@ public final class Archive {
     public List<Part> parts(String segment) throws IOException {
         String folder = segment + Copy.PARTS_FOLDER;
         List<Part> parts = new ArrayList<>();
-        for (Target.Item item : target.list(folder, "", ALL)) {
+        for (Target.Item item : target.list(folder, /* after= */ "", ALL)) {
             Matcher name = PART.matcher(item.name());
             if (name.matches()) {
                 parts.add(new Part(folder + "/" + item.name(), name.group(1), item.bytes()));
@@ -167,7 +185,7 @@ public final class Archive {
         long bytes = 0;
         for (String segment : segments()) {
             bytes += parts(segment).stream().mapToLong(Part::bytes).sum();
-            Deltas all = deltas(segment, 0);
+            Deltas all = deltas(segment, /* fromIndex= */ 0);
             for (Delta delta = all.next(); delta != null; delta = all.next()) {
                 bytes += delta.bytes();
             }
@@ -175,16 +193,16 @@ public final class Archive {
         return bytes;
     }
 
-    /** The parts with an ID, from the first one up to the first that is missing. */
+    /** Counts the stored parts with this ID, from number 0 up to the first that is missing. */
     public Copy.Run stored(String segment, String id) throws IOException {
         String folder = segment + Copy.PARTS_FOLDER;
-        Copy.Run none = new Copy.Run(segment, id, 0);
+        Copy.Run naming = new Copy.Run(segment, id, /* parts= */ 0);
         Listing items = new Listing(target, folder, id);
         int count = 0;
         for (Target.Item item = items.next();
                 item != null && item.name().startsWith(id);
                 item = items.next()) {
-            count += none.partName(count).equals(folder + "/" + item.name()) ? 1 : 0;
+            count += naming.partName(count).equals(folder + "/" + item.name()) ? 1 : 0;
         }
         return new Copy.Run(segment, id, count);
     }
@@ -227,27 +245,31 @@ public final class Archive {
 
     /** Stores the label of a segment, and returns its stored size. */
     public int write(String segment, SegmentLabel label) throws IOException {
-        return writeNote(SegmentLabel.name(segment), label);
+        return writeJson(SegmentLabel.name(segment), label);
     }
 
     /** Stores a draft, and returns its stored size. */
     public int write(CopyDraft draft) throws IOException {
-        return writeNote(CopyDraft.name(draft.segment(), draft.id()), draft);
+        return writeJson(CopyDraft.name(draft.segment(), draft.id()), draft);
     }
 
-    /** Stores the object that completes a copy, and returns its stored size. */
+    /**
+     * Stores the object that marks a copy as complete, and returns its stored size. Its name
+     * describes the copy, so it has no content unless the copy was resumed. Then it lists the
+     * earlier parts, in the form of a draft.
+     */
     public int write(Copy copy) throws IOException {
         Copy.Run last = copy.last();
         return copy.earlier().isEmpty()
                 ? write(copy.name(), new Chunk(new byte[0], 0))
-                : writeNote(
+                : writeJson(
                         copy.name(),
                         new CopyDraft(last.segment(), last.id(), copy.start(), copy.earlier()));
     }
 
-    private int writeNote(String name, Record note) throws IOException {
-        byte[] text = JSON.toJson(note).getBytes(UTF_8);
-        return put(name, clear.seal(name, new Chunk(text, text.length)));
+    private int writeJson(String name, Record value) throws IOException {
+        byte[] text = JSON.toJson(value).getBytes(UTF_8);
+        return put(name, unencryptedEnvelope.seal(name, new Chunk(text, text.length)));
     }
 
     private int put(String name, Chunk object) throws IOException {
@@ -270,10 +292,10 @@ public final class Archive {
     }
 
     /** Reads an unencrypted JSON object, such as a label or a draft; null if it does not exist. */
-    private <T> @Nullable T note(String name, Class<T> type) throws IOException {
+    private <T> @Nullable T readJson(String name, Class<T> type) throws IOException {
         byte[] text;
         try {
-            text = clear.open(name, target.get(name));
+            text = unencryptedEnvelope.open(name, target.get(name));
         } catch (NoSuchFileException _) {
             return null;
         }

@@ -9,17 +9,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One history of a backup: a chain of segments (folders in the target) with the full copies and
- * changes of one log. It is given by its last segment, whose label names the one before. It reads
- * older segments only if a question reaches back to them. One thread.
+ * changes of one log. An instance starts from the last segment, whose label names the segment
+ * before it. It reads older segments only when a method needs them. One thread.
  */
 public final class BackupHistory {
     /**
      * The part of a segment that belongs to a history.
      *
-     * @param limit where the next segment takes over; null for the last one. Whatever the segment
-     *     has beyond that may come from another cluster
+     * @param limit the moment at which the next segment takes over; null for the last segment.
+     *     Whatever the segment has beyond that may come from another cluster
      */
     public record Stretch(Segment segment, @Nullable Moment limit) {
+        /** Whether the entry with this index is not beyond the limit. */
         public boolean reaches(long index) {
             return limit == null || index <= limit.index();
         }
@@ -44,7 +45,10 @@ public final class BackupHistory {
         }
     }
 
-    /** Links, segment by segment, in the order of their ends. They are listed page by page. */
+    /**
+     * An iterator over the links of the history: segment by segment, and within a segment in the
+     * order of their last entries. It lists the target page by page.
+     */
     public final class Links {
         private final Iterator<Stretch> stretches;
         private final long afterIndex;
@@ -56,7 +60,7 @@ public final class BackupHistory {
             this.afterIndex = afterIndex;
         }
 
-        /** Null after the last one. */
+        /** Returns the next link; null after the last one. */
         public @Nullable Link next() throws IOException {
             while (true) {
                 Delta delta = deltas.next();
@@ -70,6 +74,7 @@ public final class BackupHistory {
                 } else if (limit == null || delta.last().index() <= limit.index()) {
                     return new Link(delta, delta.last());
                 } else if (delta.after().index() < limit.index()) {
+                    // The delta reaches beyond the stretch, so only its beginning counts.
                     return new Link(delta, limit);
                 }
             }
@@ -90,7 +95,10 @@ public final class BackupHistory {
         return last;
     }
 
-    /** The name that stays while segments come and go. A copied cluster shares it. */
+    /**
+     * Returns the history's name, which is that of its first segment, even if that segment has been
+     * deleted. A cluster that was started from cloned data directories has the same name.
+     */
     public String name() {
         SegmentLabel label = last.label();
         return label == null ? last.name() : label.history();
@@ -109,7 +117,7 @@ public final class BackupHistory {
     }
 
     private List<Stretch> newest() {
-        return new ArrayList<>(List.of(new Stretch(last, null)));
+        return new ArrayList<>(List.of(new Stretch(last, /* limit= */ null)));
     }
 
     private static long startIndex(Stretch stretch) {
@@ -117,7 +125,10 @@ public final class BackupHistory {
         return label == null ? 0 : label.start().index();
     }
 
-    /** Puts the stretch before the first one in front. Returns false if there is none. */
+    /**
+     * Inserts the preceding stretch at the front of {@code found}. Returns false if there is none,
+     * or if the labels form a cycle.
+     */
     private boolean addParent(List<Stretch> found) throws IOException {
         SegmentLabel label = found.getFirst().segment().label();
         String parent = label == null ? null : label.parent();
@@ -152,7 +163,8 @@ public final class BackupHistory {
     }
 
     /**
-     * The last moment that the deltas lead to without a gap, going by their names.
+     * Returns the last moment that the deltas lead to from {@code from} without a gap. It only
+     * looks at the names of the deltas, not at their content.
      *
      * @param isUsable is asked about each delta that would lead further
      */
@@ -167,7 +179,10 @@ public final class BackupHistory {
         return at;
     }
 
-    /** Whether an entry is provably in this history. That may need a delta, and so its key. */
+    /**
+     * Whether an entry is provably in this history. This may have to read a delta, and returns
+     * false if that is damaged or needs another key.
+     */
     public boolean contains(Moment wanted) throws IOException {
         if (wanted.index() > last.endIndex()) {
             return false;

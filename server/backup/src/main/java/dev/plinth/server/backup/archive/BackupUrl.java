@@ -25,6 +25,7 @@ public final class BackupUrl {
      * Opens a target.
      *
      * @param environment has the AWS and proxy variables, for what an S3 URL does not say
+     * @param reserve the space that a directory leaves free if it is on the member's file system
      * @throws IOException with what is wrong; the message has no secrets
      */
     public static Target open(
@@ -51,7 +52,7 @@ public final class BackupUrl {
         }
     }
 
-    /** Reads a URL that starts with {@code s3://}. */
+    /** Parses a URL that starts with {@code s3://}. */
     public static S3Location s3(String url, Map<String, String> environment) throws IOException {
         String[] pathAndQuery = url.substring(S3.length()).split("\\?", 2);
         String[] path = pathAndQuery[0].split("/", 2);
@@ -64,8 +65,9 @@ public final class BackupUrl {
                 path.length == 1 ? "" : PathEncoding.decode(path[1]).replaceAll("^/+|/+$", "");
         S3Settings settings =
                 new S3Settings(pathAndQuery.length == 1 ? "" : pathAndQuery[1], environment);
-        String server = settings.firstGiven("endpoint", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
-        S3Endpoint endpoint = server.isEmpty() ? null : settings.address(server);
+        String endpointSetting =
+                settings.firstGiven("endpoint", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
+        S3Endpoint endpoint = endpointSetting.isEmpty() ? null : settings.address(endpointSetting);
         String region = region(settings, endpoint);
         return new S3Location(
                 path[0],
@@ -79,17 +81,18 @@ public final class BackupUrl {
     }
 
     /**
-     * Chooses the CAs. If both {@code AWS_CA_BUNDLE} and {@code SSL_CERT_FILE} are set, both count,
-     * because machines set them for all their programs.
+     * Chooses the CAs. A CA file normally replaces the system's CAs. But if it comes from {@code
+     * AWS_CA_BUNDLE}, and {@code SSL_CERT_FILE} names the system's CAs, both count, because
+     * machines set these variables for all their programs.
      */
     private static S3Location.Trust trust(S3Settings settings) throws IOException {
-        String file = settings.firstGiven("ca-file", "AWS_CA_BUNDLE");
-        if (file.isEmpty()) {
-            return new S3Location.Trust(null, true);
+        String caSetting = settings.firstGiven("ca-file", "AWS_CA_BUNDLE");
+        if (caSetting.isEmpty()) {
+            return new S3Location.Trust(/* file= */ null, /* includesSystem= */ true);
         }
         return new S3Location.Trust(
-                settings.path(file),
-                !file.equals("ca-file") && !settings.text("SSL_CERT_FILE").isEmpty());
+                settings.path(caSetting),
+                !caSetting.equals("ca-file") && !settings.text("SSL_CERT_FILE").isEmpty());
     }
 
     private static String region(S3Settings settings, @Nullable S3Endpoint endpoint)

@@ -10,12 +10,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A full copy of the database. It is read while clients write, so it is only complete together with
- * the changes from {@code start} to {@code ready}. Its own object is written after all parts and
- * those changes.
+ * the changes from {@code start} to {@code ready}. Its rows are stored in objects called parts. An
+ * object that marks the copy as complete is written after all parts and those changes.
  *
  * @param start the moment before the first part was read
  * @param ready the moment after the last part was read: the first that this copy can restore
- * @param last the parts of the member that has finished it
+ * @param last the parts that were written by the member which finished the copy
  * @param earlier the parts from before it was interrupted, in the order of their writing
  */
 public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
@@ -70,7 +70,10 @@ public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
         return Stream.concat(earlier.stream(), Stream.of(last)).toList();
     }
 
-    /** The names of the parts in the order for a restore, in which revisions ascend. */
+    /**
+     * Returns the names of the parts in the order for a restore. That is the reverse of their
+     * writing, because a copy is written from the newest revision to the oldest.
+     */
     public List<String> partNames() {
         List<String> names = new ArrayList<>();
         for (Run run : runs().reversed()) {
@@ -87,12 +90,13 @@ public record Copy(Moment start, Moment ready, Run last, List<Run> earlier) {
      */
     static @Nullable Copy of(String segment, Target.Item item) {
         Matcher name = NAME.matcher(item.name());
+        // The name begins with ready, which is followed by start.
         return name.matches()
                 ? new Copy(
                         Moment.ofName(name.group(2)),
                         Moment.ofName(name.group(1)),
                         new Run(segment, name.group(3), Integer.parseInt(name.group(4))),
-                        List.of())
+                        /* earlier= */ List.of())
                 : null;
     }
 }

@@ -4,9 +4,10 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * A full copy in progress, which the next leader can resume.
+ * Describes a full copy of the database that is in progress. It is stored in the backup's target,
+ * so that the next leader can resume the copy.
  *
- * @param id that of the parts that are being written
+ * @param id the ID of the parts that are being written
  * @param start the moment before the first part was read
  * @param earlier the parts from before the interruptions so far, in the order of their writing
  */

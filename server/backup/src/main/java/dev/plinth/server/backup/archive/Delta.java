@@ -17,6 +17,10 @@ public record Delta(String segment, Moment after, Moment last, long bytes) {
 
     private static final Pattern NAME = Pattern.compile(Moment.NAME + "_" + Moment.NAME);
 
+    /**
+     * Returns the object's name. It begins with the last moment, so that deltas are listed in the
+     * order of their ends.
+     */
     public String name() {
         return segment + FOLDER + "/" + last.toName() + "_" + after.toName();
     }

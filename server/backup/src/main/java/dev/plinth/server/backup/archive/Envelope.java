@@ -32,10 +32,13 @@ final class Envelope {
     private static final int HEADER_BYTES = 14;
     private static final int CRC_BYTES = 4;
 
-    /** More than nonce and tag need. */
+    /** The room for what encryption adds, which is more than its nonce and tag need. */
     private static final int ENCRYPTION_BYTES = 64;
 
-    /** No zstd block of four bytes holds more than 128 KiB. */
+    /**
+     * The highest possible compression ratio: a zstd block takes at least four bytes, and holds at
+     * most 128 KiB.
+     */
     private static final long RATIO_MAX = 32 << 10;
 
     private final Libraries libraries;
@@ -51,7 +54,10 @@ final class Envelope {
         buffer = new byte[0];
     }
 
-    /** Returns the object, which is valid until the next call. */
+    /**
+     * Turns content into an object that can be stored. The result is only valid until the next
+     * call.
+     */
     Chunk seal(String name, Chunk content) throws IOException {
         int length = content.length();
         int room =
@@ -81,8 +87,8 @@ final class Envelope {
      * Returns the content of an object.
      *
      * @throws BadObjectException if it is damaged
-     * @throws WrongKeyException if it is intact, but we lack its key
-     * @throws IOException if we do not know its version
+     * @throws WrongKeyException if it is intact, but does not fit the given keys
+     * @throws IOException if its version is unknown
      */
     byte[] open(String name, byte[] object) throws IOException {
         ByteBuffer in = ByteBuffer.wrap(object);
@@ -138,6 +144,10 @@ final class Envelope {
         throw new WrongKeyException(needs + ", but " + keys.path() + " only has " + others);
     }
 
+    /**
+     * Returns the data that the encryption authenticates without encrypting it: the object's header
+     * and name.
+     */
     private static byte[] context(String name, byte[] object) {
         byte[] text = name.getBytes(UTF_8);
         return ByteBuffer.allocate(HEADER_BYTES + text.length)

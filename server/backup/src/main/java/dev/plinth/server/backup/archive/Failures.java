@@ -13,6 +13,7 @@ import java.util.Objects;
 public final class Failures {
     private Failures() {}
 
+    /** Returns the reason for a failure, after the name of the file if there is one. */
     public static String text(Throwable error) {
         return error instanceof FileSystemException refused && refused.getFile() != null
                 ? refused.getFile() + ": " + reason(error)

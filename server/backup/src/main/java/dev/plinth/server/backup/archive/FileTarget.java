@@ -27,10 +27,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link Target} that stores a backup in a directory. Only the user who writes it can read it.
+ * A {@link Target} that stores a backup in a directory. Only the Unix user who writes the files can
+ * read them.
  */
 public final class FileTarget implements Target {
-    /** Objects are written here, and then renamed. */
+    /** The folder in which objects are written, before they are renamed. */
     private static final String UNFINISHED = "unfinished";
 
     private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
@@ -49,16 +50,18 @@ public final class FileTarget implements Target {
     /**
      * Space that a backup leaves to a member on the same file system.
      *
+     * @param folders the member's own directories. Nothing is reserved unless one of them is on the
+     *     backup's file system
      * @param bytes how much stays free, but at most a quarter of the file system
      */
     public record Reserve(List<Path> folders, long bytes) {
-        /** For programs that only read. */
+        /** No reserve, for programs that only read. */
         public static final Reserve NONE = new Reserve(List.of(), 0);
 
         /** With less free space than this, keyspaces begin to refuse puts. */
         private static final long KEYSPACES_BYTES = 2L << 30;
 
-        /** What only the backup of the main store may use. */
+        /** The space that only the backup of the main store may use. */
         private static final long MAIN_BYTES = 512L << 20;
 
         /**
@@ -81,17 +84,17 @@ public final class FileTarget implements Target {
     private final Reserve reserve;
     private final Function<Path, Space> space;
 
-    /** Null for the main store, which may use all the room. */
+    /** The limit for a keyspace's folder; null for the main store, which may use all the room. */
     private final @Nullable FolderQuota share;
 
-    private volatile boolean isSwept;
+    private volatile boolean hasDeletedAbandonedFiles;
 
     public FileTarget(Path root, Reserve reserve) {
         this(root, reserve, Space::of);
     }
 
     FileTarget(Path root, Reserve reserve, Function<Path, Space> space) {
-        this(root, reserve, space, null);
+        this(root, reserve, space, /* share= */ null);
     }
 
     private FileTarget(
@@ -113,13 +116,13 @@ public final class FileTarget implements Target {
         Path file = root.resolve(name);
         Path folder = Objects.requireNonNull(file.getParent());
         Path unfinished = root.resolve(UNFINISHED);
-        create(unfinished);
+        createFolders(unfinished);
         requireRoom(length);
         Path temporary = Files.createTempFile(unfinished, "", "", OWN_FILE);
         try {
-            sweep(unfinished, Files.getLastModifiedTime(temporary).toInstant());
+            deleteAbandonedFilesOnce(unfinished, Files.getLastModifiedTime(temporary).toInstant());
             write(temporary, data, length);
-            create(folder);
+            createFolders(folder);
             Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
             Files.deleteIfExists(temporary);
@@ -165,26 +168,30 @@ public final class FileTarget implements Target {
         }
     }
 
-    /** Deletes what crashed writers have left. It uses the file system's own clock. */
-    private void sweep(Path unfinished, Instant now) throws IOException {
-        if (isSwept) {
+    /**
+     * Deletes the unfinished files that crashed writers have left.
+     *
+     * @param now the time by the file system's own clock, which may differ from this machine's
+     */
+    private void deleteAbandonedFilesOnce(Path unfinished, Instant now) throws IOException {
+        if (hasDeletedAbandonedFiles) {
             return;
         }
-        for (String name : names(unfinished, "", Integer.MAX_VALUE)) {
+        for (String name : names(unfinished, /* after= */ "", Integer.MAX_VALUE)) {
             Path file = unfinished.resolve(name);
             if (file.toFile().lastModified() < now.minus(ABANDONED_AFTER).toEpochMilli()) {
                 Files.deleteIfExists(file);
             }
         }
-        isSwept = true;
+        hasDeletedAbandonedFiles = true;
     }
 
-    private static void create(Path folder) throws IOException {
+    private static void createFolders(Path folder) throws IOException {
         Path parent = folder.getParent();
         if (parent == null || Files.isDirectory(folder)) {
             return;
         }
-        create(parent);
+        createFolders(parent);
         try {
             Files.createDirectory(folder, OWN_FOLDER);
         } catch (FileAlreadyExistsException _) {
@@ -210,7 +217,8 @@ public final class FileTarget implements Target {
     public List<Item> list(String folder, String after, int max) throws IOException {
         Path path = root.resolve(folder);
         List<Item> items = new ArrayList<>();
-        // Fewer than max would mean that the folder has no more, so fill up for what has just gone.
+        // Callers take fewer than max items for the end of the folder. So if files are deleted
+        // meanwhile, list further ones in their place.
         for (String from = after; items.size() < max; ) {
             int wanted = max - items.size();
             List<String> names = names(path, from, wanted);
@@ -218,7 +226,7 @@ public final class FileTarget implements Target {
                 try {
                     items.add(new Item(name, Files.size(path.resolve(name))));
                 } catch (NoSuchFileException _) {
-                    // It has just expired.
+                    // The file was deleted after it was listed.
                 }
             }
             if (names.size() < wanted) {
@@ -229,7 +237,7 @@ public final class FileTarget implements Target {
         return items;
     }
 
-    /** Reads the directory once, where a listing would read it for each page. */
+    /** Reads the directory only once. The default method would read it again for each page. */
     @Override
     public @Nullable Item last(String folder, String after, Predicate<String> isWanted)
             throws IOException {
@@ -249,7 +257,7 @@ public final class FileTarget implements Target {
 
     @Override
     public List<String> folders() throws IOException {
-        return names(root, "", Integer.MAX_VALUE);
+        return names(root, /* after= */ "", Integer.MAX_VALUE);
     }
 
     /**
@@ -291,7 +299,7 @@ public final class FileTarget implements Target {
                 folder = folder.getParent();
             }
         } catch (DirectoryNotEmptyException _) {
-            // The folders go with their last object.
+            // A folder is only deleted together with its last object.
         }
     }
 

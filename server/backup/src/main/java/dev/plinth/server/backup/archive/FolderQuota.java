@@ -9,12 +9,15 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 
 /**
- * Keeps one keyspace's backup from taking all the room that the backups on a member's own file
- * system have. The more room is left, the larger a folder may be, so this needs no knowledge of the
- * other folders, and the largest one stops first. Any thread.
+ * Limits the folder with one keyspace's backup, if the backups are on the member's own file system.
+ * The folder may be at most four times as large as the room that is still left for all backups. So
+ * the largest folder is refused first, and this class need not know the other folders. Any thread.
  */
 final class FolderQuota {
-    /** One folder can take four fifths of the room. */
+    /**
+     * How many times as large as the remaining room a folder may be. A folder that is alone can
+     * thus take four fifths of the room.
+     */
     private static final int TIMES_THE_ROOM = 4;
 
     private static final long UNKNOWN = -1;
@@ -70,7 +73,7 @@ final class FolderQuota {
                     public FileVisitResult visitFileFailed(Path file, IOException error)
                             throws IOException {
                         if (error instanceof NoSuchFileException) {
-                            // It has just expired.
+                            // The file was deleted after it was listed.
                             return FileVisitResult.CONTINUE;
                         }
                         throw error;

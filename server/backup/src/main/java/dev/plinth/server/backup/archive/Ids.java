@@ -13,10 +13,13 @@ import java.util.regex.Pattern;
  * random number.
  */
 public final class Ids {
-    /** Matches an ID. */
+    /** A regular expression for an ID, such as {@code 20250131T120000Z-0a1b2c3d}. */
     static final String ID = "\\d{8}T\\d{6}Z-[0-9a-f]{8}";
 
-    /** Ends the name of an encrypted segment, so that no segment has objects of both kinds. */
+    /**
+     * The suffix of the name of an encrypted segment. It is there so that no segment has objects of
+     * both kinds.
+     */
     static final String ENCRYPTED = "-encrypted";
 
     static final Pattern COPY = Pattern.compile(ID);
@@ -51,7 +54,7 @@ public final class Ids {
         }
     }
 
-    /** Whether an ID was made in a second before that of {@code millis}. */
+    /** Whether an ID was made before the time {@code millis}. Only whole seconds are compared. */
     public static boolean isOlder(String id, long millis) {
         return id.substring(0, TIME_CHARS).compareTo(TIME.format(Instant.ofEpochMilli(millis))) < 0;
     }

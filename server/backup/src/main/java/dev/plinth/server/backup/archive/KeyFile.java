@@ -26,7 +26,7 @@ public record KeyFile(Path path, List<Key> keys) {
     /**
      * One key.
      *
-     * @param id the start of its SHA-256, by which an object names it
+     * @param id the first four bytes of the key's SHA-256, by which an object names its key
      */
     public record Key(int id, Libraries.Cipher cipher) {}
 
@@ -42,15 +42,15 @@ public record KeyFile(Path path, List<Key> keys) {
         } catch (IOException e) {
             throw new IOException("cannot read " + path + ": " + Failures.reason(e), e);
         }
-        // PowerShell writes UTF-16 with a byte order mark.
-        boolean isWide = content.length > 1 && (content[0] & content[1] & 0xFE) == 0xFE;
-        String text = new String(content, isWide ? StandardCharsets.UTF_16 : UTF_8);
+        // PowerShell writes UTF-16 with a byte order mark, which is FE FF or FF FE.
+        boolean isUtf16 = content.length > 1 && (content[0] & content[1] & 0xFE) == 0xFE;
+        String text = new String(content, isUtf16 ? StandardCharsets.UTF_16 : UTF_8);
         List<Key> keys = new ArrayList<>();
-        int number = 0;
+        int lineNumber = 0;
         for (String line : text.replace("\uFEFF", "").lines().map(String::strip).toList()) {
-            number++;
+            lineNumber++;
             if (!line.isEmpty() && !line.startsWith("#")) {
-                keys.add(key(line, path + ", line " + number, libraries));
+                keys.add(key(line, path + ", line " + lineNumber, libraries));
             }
         }
         if (keys.isEmpty()) {

@@ -11,7 +11,10 @@ import java.util.ServiceLoader;
  * cost nothing without a backup. Any thread.
  */
 public interface Libraries {
-    /** Authenticated encryption with one key. */
+    /**
+     * Authenticated encryption with one key. The context is authenticated too, but is not part of
+     * the result.
+     */
     interface Cipher {
         byte[] encrypt(byte[] plain, byte[] context) throws GeneralSecurityException;
 

@@ -7,28 +7,33 @@ import java.util.random.RandomGenerator;
 
 /**
  * Derives and compares cluster IDs, so that a keyspace can be recognized across restores. A restore
- * gives a keyspace a new cluster ID, but keeps the lower half of the old one. A keyspace that only
- * takes the name of a deleted one shares nothing with it. So the labels of a backup show whose data
+ * gives a keyspace a new cluster ID, but keeps the lower half of the old one. A new keyspace that
+ * reuses the name of a deleted one gets an unrelated ID. So the labels of a backup show whose data
  * each history has, without the catalog.
  */
 public final class Lineage {
+    /** The bits of a cluster ID that a restore keeps. */
     private static final long KEPT = 0xffff_ffffL;
 
     private Lineage() {}
 
-    /** The cluster ID of a group that replaces this one. */
+    /**
+     * Returns the cluster ID for a keyspace's new raft group, which replaces the group with {@code
+     * clusterId}. The upper half always changes, at random.
+     */
     public static long next(long clusterId, RandomGenerator random) {
         return clusterId ^ (random.nextLong(1, KEPT + 1) << Integer.SIZE);
     }
 
     /**
-     * The cluster ID of a replacing group whose members cannot talk to each other yet. They get the
-     * same ID if they start from the same content.
+     * Returns the cluster ID for a new group whose members cannot talk to each other yet, and so
+     * cannot agree on a random one. They get the same ID if they start from the same content.
      *
      * @param content says what the new group begins with
      */
     public static long next(long clusterId, String content) {
         byte[] digest = SavedSnapshot.sha256().digest(content.getBytes(StandardCharsets.UTF_8));
+        // Adding 1 rules out 0, which would leave the ID as it is.
         long change = Long.remainderUnsigned(ByteBuffer.wrap(digest).getLong(), KEPT) + 1;
         return clusterId ^ (change << Integer.SIZE);
     }
@@ -38,7 +43,10 @@ public final class Lineage {
         return ((clusterId ^ otherId) & KEPT) == 0;
     }
 
-    /** The same for IDs in hexadecimal. An empty one belongs to nobody. */
+    /**
+     * Whether two cluster IDs in hexadecimal belong to the same keyspace. An empty ID matches no
+     * other.
+     */
     public static boolean isSame(String cluster, String other) {
         return !cluster.isEmpty()
                 && !other.isEmpty()

@@ -9,18 +9,18 @@ import org.jspecify.annotations.Nullable;
  * in memory.
  */
 final class Listing {
-    /** One request in S3. Most readers need no more. */
+    /** The size of the first page, which takes one request in S3. Most readers need no more. */
     private static final int FIRST_PAGE = 1000;
 
-    /** Larger, because a directory is read in full for each page. */
+    /** The size of later pages. It is larger, because a directory is read in full for each page. */
     private static final int LATER_PAGES = 10_000;
 
     private final Target target;
     private final String folder;
     private String after;
     private List<Target.Item> page = List.of();
-    private int asked;
-    private int at;
+    private int requestedPageSize;
+    private int position;
 
     Listing(Target target, String folder, String after) {
         this.target = target;
@@ -28,18 +28,19 @@ final class Listing {
         this.after = after;
     }
 
-    /** Null after the last one. */
+    /** Returns the next object; null after the last one. */
     Target.@Nullable Item next() throws IOException {
-        if (at == page.size() && page.size() == asked) {
-            int max = asked == 0 ? FIRST_PAGE : LATER_PAGES;
+        // A page with fewer objects than requested was the last one.
+        if (position == page.size() && page.size() == requestedPageSize) {
+            int max = requestedPageSize == 0 ? FIRST_PAGE : LATER_PAGES;
             page = target.list(folder, after, max);
-            asked = max;
-            at = 0;
+            requestedPageSize = max;
+            position = 0;
         }
-        if (at == page.size()) {
+        if (position == page.size()) {
             return null;
         }
-        after = page.get(at).name();
-        return page.get(at++);
+        after = page.get(position).name();
+        return page.get(position++);
     }
 }

@@ -9,8 +9,8 @@ import java.util.Locale;
 /**
  * Names the state of a cluster after one entry of its log, for the backup.
  *
- * @param checksum CRC-32C of the entry's data. That contains the ID of a request, so it tells apart
- *     clusters that have reached the same index in different ways
+ * @param checksum CRC-32C of the entry's data. The data contains the ID of a request, so the
+ *     checksum tells apart clusters that have reached the same index in different ways
  * @param revision the store's revision after the entry
  * @param millis when a member began to apply the entry, by its clock. Only this differs between
  *     members
@@ -40,7 +40,7 @@ public record Moment(long index, int checksum, long revision, long millis) {
         return "revision " + revision + " at " + time();
     }
 
-    /** Part of an object's name. Names sort by the index. */
+    /** Formats this moment as a part of an object's name. Such names sort by the index. */
     String toName() {
         return String.format(
                 Locale.ROOT, "%s-%08x-%d-%d", digits(index), checksum, revision, millis);

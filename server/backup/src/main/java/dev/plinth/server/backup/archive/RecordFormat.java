@@ -25,7 +25,7 @@ public final class RecordFormat {
     /** Size of a row without key and value. */
     public static final int ROW_BYTES = 9;
 
-    /** In place of a value's size. */
+    /** The value's size in a row that deletes its key. */
     public static final int DELETED = -1;
 
     /** A bucket is stored as its index in this list, so the list may only grow at its end. */
@@ -45,7 +45,7 @@ public final class RecordFormat {
     /** Receives rows. */
     public interface Rows {
         /**
-         * One row.
+         * Receives one row.
          *
          * @param value null if the key is deleted
          */
@@ -75,7 +75,8 @@ public final class RecordFormat {
     }
 
     /**
-     * The size of the row that starts at {@code at}, if it is one of bucket {@code key}; else 0.
+     * Returns the size of the row that starts at {@code at} if it is a revision of a key, which
+     * means a row of the bucket named "key". Returns 0 for any other row.
      */
     public static int revisionBytes(ByteBuffer in, int at) {
         return in.get(at) == BUCKETS.indexOf(SchemaBucket.KEY)
@@ -83,6 +84,10 @@ public final class RecordFormat {
                 : 0;
     }
 
+    /**
+     * Splits the content of a delta into its entries. The object's name is only for the error
+     * message.
+     */
     public static List<Entry> entries(String name, byte[] content) throws BadObjectException {
         ByteBuffer in = ByteBuffer.wrap(content);
         List<Entry> entries = new ArrayList<>();
@@ -98,11 +103,16 @@ public final class RecordFormat {
         return entries;
     }
 
-    /** Passes on all rows in a buffer. */
+    /**
+     * Passes all rows in a buffer to {@code receiver}. The object's name is only for the error
+     * message.
+     */
     public static void rows(String name, ByteBuffer in, Rows receiver) throws IOException {
         MemorySegment memory = MemorySegment.ofBuffer(in);
         for (int at = 0; at < in.limit(); ) {
             int keyAt = at + ROW_BYTES;
+            // If the row is cut off within its header, keyBytes becomes 0, which fails the check
+            // below.
             int bucket = keyAt > in.limit() ? -1 : in.get(at);
             int keyBytes = bucket < 0 ? 0 : in.getInt(at + 1);
             int valueBytes = bucket < 0 ? 0 : in.getInt(at + 5);
@@ -111,7 +121,8 @@ public final class RecordFormat {
                     || keyBytes <= 0
                     || valueBytes < DELETED
                     || end > in.limit()) {
-                // The checksum was right, and earlier rows have taken effect: there is no way on.
+                // This is no BadObjectException, after which a caller would try other objects: the
+                // checksum was right, and the receiver has already got the earlier rows.
                 throw new IOException(name + " has no row at offset " + (in.arrayOffset() + at));
             }
             receiver.row(

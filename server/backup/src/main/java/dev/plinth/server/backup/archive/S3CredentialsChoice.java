@@ -8,15 +8,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides where the access key for a backup in S3 comes from: the environment, a file, or one of
- * AWS's credential services. Only the parameter {@code credentials} chooses a service. Platforms
- * set the variables of these services on their own, and a member must not take on a role that
- * nobody meant it to have.
+ * AWS's credential services. A service is only used if the URL's parameter {@code credentials} asks
+ * for it, because platforms set the variables of these services on their own, and a member must not
+ * take on a role that nobody meant it to have.
  */
 final class S3CredentialsChoice {
     private static final String METADATA_SERVICE = "http://169.254.169.254";
     private static final String ECS_AGENT = "http://169.254.170.2";
 
-    /** This machine, and the agents of ECS and EKS on it. */
+    /**
+     * The hosts that may be asked for a key without TLS: this machine, and the agents of ECS and
+     * EKS on it.
+     */
     private static final Pattern LOCAL =
             Pattern.compile(
                     "localhost|127(\\.\\d+){3}|\\[::1]|169\\.254\\.170\\.23?|\\[fd00:ec2::23]");
@@ -27,7 +30,9 @@ final class S3CredentialsChoice {
         this.settings = settings;
     }
 
-    /** Chooses for a bucket at an endpoint, which is null for Amazon's service. */
+    /**
+     * Returns the source of the key for a bucket. The endpoint is null for Amazon's own service.
+     */
     S3Location.Credentials choose(@Nullable S3Endpoint endpoint, String region) throws IOException {
         String source = settings.text("credentials");
         if (!source.isEmpty() && !settings.text("credentials-file").isEmpty()) {
@@ -51,19 +56,19 @@ final class S3CredentialsChoice {
         if (settings.text("credentials-file").isEmpty() && !id.isEmpty() && !secret.isEmpty()) {
             return new S3Location.GivenKey(id, secret, settings.text("AWS_SESSION_TOKEN"));
         }
-        String file = settings.firstGiven("credentials-file", "AWS_SHARED_CREDENTIALS_FILE");
-        if (file.isEmpty()) {
+        String fileSetting = settings.firstGiven("credentials-file", "AWS_SHARED_CREDENTIALS_FILE");
+        if (fileSetting.isEmpty()) {
             throw new IOException(
                     "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add the"
                             + " parameter credentials-file=FILE. For a role, add credentials="
-                            + offeredRole());
+                            + suggestedCredentialsValue());
         }
         String profile = settings.text("AWS_PROFILE");
         return new S3Location.KeyInFile(
-                settings.path(file), profile.isEmpty() ? "default" : profile);
+                settings.path(fileSetting), profile.isEmpty() ? "default" : profile);
     }
 
-    private String offeredRole() {
+    private String suggestedCredentialsValue() {
         if (!settings.text("AWS_WEB_IDENTITY_TOKEN_FILE").isEmpty()) {
             return "web-identity";
         }
@@ -73,17 +78,18 @@ final class S3CredentialsChoice {
     }
 
     private S3Location.Credentials webIdentity(boolean isAmazon, String region) throws IOException {
-        String tokenFile = required("AWS_WEB_IDENTITY_TOKEN_FILE");
-        String service = settings.firstGiven("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL");
+        String tokenFileSetting = required("AWS_WEB_IDENTITY_TOKEN_FILE");
+        String serviceSetting = settings.firstGiven("AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL");
         URI url;
-        if (!service.isEmpty()) {
-            url = uri(service, settings.address(service) + "/");
+        if (!serviceSetting.isEmpty()) {
+            url = uri(serviceSetting, settings.address(serviceSetting) + "/");
         } else if (isAmazon) {
             var _ = required("AWS_ROLE_ARN");
             String domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
             url = uri("the region", "https://sts." + region + "." + domain + "/");
         } else {
-            // The token is meant for that other provider, so Amazon must not get it.
+            // The token is meant for the provider of the bucket's endpoint, so Amazon must not get
+            // it.
             throw new IOException(
                     "credentials=web-identity needs AWS_ENDPOINT_URL_STS, because the endpoint is"
                             + " not Amazon's");
@@ -91,7 +97,7 @@ final class S3CredentialsChoice {
         String session = settings.text("AWS_ROLE_SESSION_NAME");
         return new S3Location.WebIdentity(
                 url,
-                settings.path(tokenFile),
+                settings.path(tokenFileSetting),
                 settings.text("AWS_ROLE_ARN"),
                 session.isEmpty() ? "plinth" : session);
     }
@@ -113,10 +119,10 @@ final class S3CredentialsChoice {
                             + " must be a URL with https, or with http and an address of this"
                             + " machine or of the agent of EKS or ECS");
         }
-        String file = settings.firstGiven("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+        String fileSetting = settings.firstGiven("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
         return new S3Location.ContainerAgent(
                 url,
-                file.isEmpty() ? null : settings.path(file),
+                fileSetting.isEmpty() ? null : settings.path(fileSetting),
                 settings.text("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
     }
 
@@ -124,13 +130,14 @@ final class S3CredentialsChoice {
         if (settings.text("AWS_EC2_METADATA_DISABLED").equalsIgnoreCase("true")) {
             throw new IOException("AWS_EC2_METADATA_DISABLED forbids credentials=instance-role");
         }
-        String service = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
+        String serviceSetting = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
         return new S3Location.InstanceRole(
-                settings.text(service).isEmpty()
+                settings.text(serviceSetting).isEmpty()
                         ? URI.create(METADATA_SERVICE)
-                        : uri(service, settings.address(service).toString()));
+                        : uri(serviceSetting, settings.address(serviceSetting).toString()));
     }
 
+    /** Fails unless the variable is set. Returns its name, not its value. */
     private String required(String variable) throws IOException {
         if (settings.text(variable).isEmpty()) {
             throw new IOException(

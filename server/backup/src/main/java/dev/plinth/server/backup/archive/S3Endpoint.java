@@ -8,10 +8,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The address of an S3 server or bucket. This is no {@link java.net.URI}, which finds no host in
- * the names with underscores that containers often have.
+ * The address of an S3 server or bucket. It is not kept as a {@link java.net.URI}, because that
+ * class does not accept host names with underscores, which containers often have.
  *
- * @param host an IPv6 address has its brackets
+ * @param host a name or an IP address. An IPv6 address includes its brackets
  * @param port -1 for the usual one of the scheme
  * @param path empty, or starts with a slash and ends without one
  */
@@ -25,9 +25,10 @@ public record S3Endpoint(String scheme, String host, int port, String path) {
             Pattern.compile("[.-]([a-z]{2}(?:-[a-z]+)+-\\d+)\\.(?:vpce\\.)?amazonaws\\.com");
 
     /**
-     * Reads an address. Without a scheme, it has TLS.
+     * Parses an address. The default scheme is https.
      *
-     * @param source names the text in an error, which does not repeat it
+     * @param source the name of the setting, for error messages. They never quote the text, which
+     *     may contain a secret
      */
     static S3Endpoint parse(String source, String text) throws IOException {
         if (text.contains("@")) {
@@ -55,14 +56,16 @@ public record S3Endpoint(String scheme, String host, int port, String path) {
         return isAmazon() && region.find() ? region.group(1) : "";
     }
 
+    /** Whether the host is an IP address, and not a name. */
     boolean isAddress() {
         return host.matches("[\\d.]+|\\[.*");
     }
 
     /**
-     * Where a bucket may be. There is a second place, this address itself, if it seems to name the
-     * bucket already. Only the server knows: {@code backups.example.com} may be the bucket {@code
-     * backups}, or a server that has such a bucket.
+     * Returns the addresses at which a bucket may be, in the order in which to try them. If this
+     * address seems to name the bucket already, it is the second candidate. Only the server knows
+     * which is right: {@code backups.example.com} may be the bucket {@code backups}, or a server
+     * that has such a bucket.
      */
     public List<S3Endpoint> placesOf(String bucket, S3Location.Style style) {
         boolean isInHost = !isAddress() && host.startsWith(bucket + ".");

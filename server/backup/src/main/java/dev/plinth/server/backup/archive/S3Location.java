@@ -28,9 +28,9 @@ public record S3Location(
      */
     public record Trust(@Nullable Path file, boolean includesSystem) {}
 
-    /** Where requests name the bucket. */
+    /** Whether requests have the name of the bucket in their path or in their host name. */
     public enum Style {
-        /** The URL does not say. */
+        /** The backup's URL has no parameter {@code style}. */
         UNSPECIFIED,
         PATH,
         HOST
@@ -47,6 +47,7 @@ public record S3Location(
     public record GivenKey(String id, String secret, String token) implements Credentials {
         @Override
         public String toString() {
+            // Leave out the secrets.
             return id;
         }
     }
@@ -56,12 +57,12 @@ public record S3Location(
 
     /** A service that gives out keys which expire. */
     public sealed interface KeyService extends Credentials {
-        /** Its address. */
+        /** Returns the service's address. */
         URI url();
     }
 
     /**
-     * STS, which exchanges an OpenID token for the key of a role.
+     * AWS's Security Token Service, which exchanges an OpenID token for the key of a role.
      *
      * @param role empty if the service chooses it
      */
@@ -71,12 +72,14 @@ public record S3Location(
     /**
      * The agent of EKS Pod Identity or of ECS.
      *
-     * @param tokenFile has the token for the agent; if null, {@code token} is used unless empty
+     * @param tokenFile the file with the token for the agent; null if there is none
+     * @param token the token to send if there is no file; may be empty
      */
     public record ContainerAgent(URI url, @Nullable Path tokenFile, String token)
             implements KeyService {
         @Override
         public String toString() {
+            // Leave out the token.
             return url.toString();
         }
     }

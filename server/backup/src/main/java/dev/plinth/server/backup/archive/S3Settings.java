@@ -9,8 +9,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The parameters of an S3 URL, and the AWS variables for what they do not say. No error repeats a
- * value, because people put secrets in the wrong place.
+ * Looks up the settings for S3 by name: the parameters in the query of an S3 URL, and environment
+ * variables such as {@code AWS_REGION}. No error message quotes a value, because people put secrets
+ * in the wrong place.
  */
 final class S3Settings {
     private static final List<String> PARAMETERS =
@@ -26,6 +27,7 @@ final class S3Settings {
             if (pair.length == 2 && PARAMETERS.contains(pair[0])) {
                 parameters.put(pair[0], PathEncoding.decode(pair[1]));
             } else if (!parameter.isEmpty()) {
+                // Quote only what looks like a name, because anything else may be a secret.
                 boolean isName =
                         pair.length == 2
                                 ? pair[0].matches("[\\w-]{1,30}")
@@ -39,7 +41,10 @@ final class S3Settings {
         }
     }
 
-    /** The first of these parameters and variables that has a value, or else empty. */
+    /**
+     * Returns the name, not the value, of the first of these settings that has a value; empty if
+     * none has.
+     */
     String firstGiven(String... names) {
         for (String name : names) {
             if (!value(name).isEmpty()) {
@@ -49,7 +54,7 @@ final class S3Settings {
         return "";
     }
 
-    /** The value of the first of these parameters and variables that has one, or else empty. */
+    /** Returns the value of the first of these settings that has one; empty if none has. */
     String text(String... names) {
         return value(firstGiven(names));
     }

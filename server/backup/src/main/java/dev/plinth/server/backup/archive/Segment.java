@@ -51,7 +51,10 @@ public final class Segment {
         return label == null ? 0 : label.number();
     }
 
-    /** Whether nothing says that the segment is from another cluster than the one with this ID. */
+    /**
+     * Whether the segment may be from the cluster with this ID: its label says so, or it has no
+     * label.
+     */
     public boolean mayBeOf(String cluster) {
         return label == null || label.cluster().equals(cluster);
     }
@@ -64,7 +67,11 @@ public final class Segment {
         return copies;
     }
 
-    /** The first moment that the segment has or follows; null if it is empty. */
+    /**
+     * Returns the moment at which the segment begins; null if it is empty. That is the start of its
+     * first copy if it continues no other segment and has a copy, and otherwise the moment before
+     * its first change.
+     */
     public @Nullable Moment first() throws IOException {
         if (!copies().isEmpty() && (label == null || label.parent() == null)) {
             return copies().getFirst().start();
@@ -72,11 +79,14 @@ public final class Segment {
         if (label != null) {
             return label.start();
         }
-        Delta first = archive.deltas(name, 0).next();
+        Delta first = archive.deltas(name, /* fromIndex= */ 0).next();
         return first == null ? null : first.after();
     }
 
-    /** The last moment that the segment has or follows; null if it is empty. */
+    /**
+     * Returns the moment at which the segment ends: the latest of its label's start, the end of its
+     * last copy, and the end of its last delta. Null if it has none of them.
+     */
     public @Nullable Moment end() throws IOException {
         if (!isEndKnown) {
             Moment known = label == null ? null : label.start();

@@ -13,12 +13,16 @@ import org.jspecify.annotations.Nullable;
  *
  * @param history the name of the history: that of its first segment
  * @param cluster the cluster's ID in hexadecimal
- * @param number higher than that of each label that the target had before
- * @param key the ID of the key of all objects after {@code start}; empty without encryption
+ * @param number orders the segments: it is higher than the number of each label that the target had
+ *     before
+ * @param key the ID of the key that encrypts all objects after {@code start}; empty without
+ *     encryption
  * @param parent the segment with the changes up to {@code start}; null if a history begins here
- * @param own an entry that the label's writer has just proposed. No other cluster has it
- * @param seen the newest other segments, each with the index at which it ended then. One that has
- *     grown since is not the past of this one
+ * @param start the moment after which this segment's changes begin
+ * @param own an entry that the label's writer has proposed just before it wrote the label. No other
+ *     cluster has that entry
+ * @param seen the newest other segments by name, each with the index at which it ended when this
+ *     label was written. A segment that has grown since belongs to another cluster that still runs
  */
 public record SegmentLabel(
         String history,
@@ -40,6 +44,7 @@ public record SegmentLabel(
         }
         Objects.requireNonNull(start);
         Objects.requireNonNull(own);
+        // Map.copyOf rejects nulls, and the TreeMap fixes the order in the JSON.
         seen = Collections.unmodifiableMap(new TreeMap<>(Map.copyOf(seen)));
     }
 

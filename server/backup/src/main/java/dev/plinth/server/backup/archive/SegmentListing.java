@@ -20,7 +20,9 @@ public final class SegmentListing {
         this.archive = archive;
     }
 
-    /** The segment with a name. If the target has none, it is empty. */
+    /**
+     * Returns the segment with this name. If the target has no such folder, the segment is empty.
+     */
     public Segment segment(String name) throws IOException {
         Segment segment = known.get(name);
         if (segment == null) {
@@ -50,6 +52,7 @@ public final class SegmentListing {
 
     /** The histories that are not just the beginning of another one, oldest first. */
     public List<BackupHistory> histories() throws IOException {
+        // A segment ends a history, unless another segment continues it from its very end.
         List<Segment> ends = new ArrayList<>(segments());
         for (Segment segment : segments()) {
             SegmentLabel label = segment.label();
@@ -72,8 +75,9 @@ public final class SegmentListing {
     }
 
     /**
-     * Whether another segment of the same history has all that this one has. A deposed leader may
-     * have added changes to it that its successor has stored in the next segment.
+     * Whether another segment of the same history has all that this one has. That happens if a
+     * deposed leader has added changes to this segment which its successor has stored in the next
+     * one.
      */
     private boolean isRepeated(Segment segment, List<Segment> others) throws IOException {
         for (Segment other : others) {
@@ -86,8 +90,9 @@ public final class SegmentListing {
     }
 
     /**
-     * Whether a label says that its segment came after another one of the same cluster. This needs
-     * no clock: the other one had ended then, and a cluster that runs keeps adding heartbeats.
+     * Whether {@code later} came after {@code earlier} in the same cluster. That is so if {@code
+     * earlier} has not grown since the label of {@code later} was written. This needs no clock,
+     * because a running cluster keeps adding to its segment even while it is idle.
      */
     public boolean succeeds(Segment later, Segment earlier) throws IOException {
         SegmentLabel label = later.label();
@@ -99,8 +104,9 @@ public final class SegmentListing {
     }
 
     /**
-     * Whether a segment has only grown by a deposed leader's last upload before a new history. A
-     * lower index alone proves nothing: a restored cluster counts from the start again.
+     * Whether a segment that has grown still ends before the start of a new history. It has then
+     * only grown by a deposed leader's last upload. A lower index alone proves nothing: a restored
+     * cluster counts from the start again.
      */
     private static boolean endsBeforeGap(Segment earlier, SegmentLabel later) throws IOException {
         Moment end = earlier.end();
@@ -111,7 +117,10 @@ public final class SegmentListing {
                 && end.millis() < later.start().millis() + Moment.SKEW_MILLIS;
     }
 
-    /** Whether a segment's history has the last entry of another segment, and so all of its log. */
+    /**
+     * Whether the history of {@code later} has the last entry of {@code earlier}, and so all of its
+     * log. Of two segments with the same end, only the newer one overtakes the other.
+     */
     public boolean overtakes(Segment later, Segment earlier) throws IOException {
         Moment end = earlier.end();
         if (end == null) {

@@ -13,7 +13,7 @@ public interface Target extends AutoCloseable {
     /**
      * An object in a folder.
      *
-     * @param name without the folder
+     * @param name the object's name without the folder
      */
     record Item(String name, long bytes) {}
 
@@ -46,7 +46,8 @@ public interface Target extends AutoCloseable {
 
     /**
      * Returns a folder as a target of its own, for the backup of a keyspace. It shares the
-     * connections, and needs no closing.
+     * connections, and needs no closing. The default throws; the targets for directories and S3
+     * override it.
      */
     default Target within(String folder) {
         throw new UnsupportedOperationException("this target has no room for keyspaces");

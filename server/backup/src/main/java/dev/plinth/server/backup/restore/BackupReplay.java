@@ -19,8 +19,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a history of a backup for a restore. It passes on the database rows that make up the state
- * at a {@link RestoreGoal}: those of the newest full copy before the goal, and then the changes. If
- * that copy is damaged, an older one and more changes lead to the same state.
+ * at a {@link RestoreGoal}: those of the newest full copy before the goal, and then the changes,
+ * which are stored in objects called deltas. If that copy is damaged, an older one and more changes
+ * lead to the same state.
  */
 public final class BackupReplay {
     /** Receives the rows. */
@@ -29,14 +30,14 @@ public final class BackupReplay {
         void reset() throws IOException;
 
         /**
-         * Called after each object.
+         * Tells the receiver that it has got all rows of one object.
          *
          * @param isComplete whether the rows so far are a state that the cluster had
          */
         void pause(boolean isComplete) throws IOException;
     }
 
-    /** Shows how the work goes. */
+    /** Receives the progress and the warnings. */
     public interface Observer {
         /** Reports how many of the objects have been read. */
         void progress(long done, long total);
@@ -54,7 +55,11 @@ public final class BackupReplay {
     // The state of the current attempt, which begins with one copy.
     private long done;
     private long total;
+
+    /** The first entry after the goal; null until one has been read. */
     private @Nullable Moment beyondGoal;
+
+    /** Why the next delta could not be used; null if no delta has failed. */
     private @Nullable String problem;
 
     public BackupReplay(
@@ -73,12 +78,13 @@ public final class BackupReplay {
     /**
      * Replays the history, and returns the moment that the receiver has then.
      *
-     * @throws IOException with the object that is in the way, and the last moment before it
+     * @throws IOException if the goal cannot be reached. The message names what is missing or
+     *     damaged
      */
     public Moment run() throws IOException {
         List<Copy> copies = history.copies();
         if (goal.millis() != RestoreGoal.ANY && !copies.isEmpty()) {
-            requireOneSuchTime(copies.getFirst().start());
+            requireUnambiguousTime(copies.getFirst().start());
         }
         long endIndex = history.last().endIndex();
         for (Copy copy : copies.reversed()) {
@@ -91,7 +97,7 @@ public final class BackupReplay {
                 return reached;
             }
             throw new IOException(
-                    problem(reached)
+                    describeProblem(reached)
                             + ". The last moment before that which can be restored is "
                             + reached);
         }
@@ -105,7 +111,7 @@ public final class BackupReplay {
      * of no use.
      */
     private @Nullable Moment replay(Copy copy) throws IOException {
-        List<Link> links = links(copy.start(), copy.ready());
+        List<Link> links = neededLinks(copy.start(), copy.ready());
         done = 0;
         total = (long) copy.partNames().size() + links.size();
         beyondGoal = null;
@@ -118,29 +124,34 @@ public final class BackupReplay {
             return null;
         }
         Moment at = readDeltas(links, copy.start(), copy.ready());
-        // A member may have merged deltas since they were listed.
+        // A member may have merged deltas since they were listed. So list them again, for as long
+        // as that leads further.
         for (Moment before = null; problem != null && !at.equals(before); ) {
             before = at;
-            links = links(at, copy.ready());
+            links = neededLinks(at, copy.ready());
             total += links.size();
             at = readDeltas(links, at, copy.ready());
         }
         if (at.index() < copy.ready().index()) {
-            observer.warn(problem(at) + "; looking for an older copy");
+            observer.warn(describeProblem(at) + "; looking for an older copy");
             return null;
         }
         return at;
     }
 
-    /** The deltas after a moment that begin before the goal. */
-    private List<Link> links(Moment from, Moment ready) throws IOException {
+    /**
+     * Lists the deltas after {@code from} that are needed to complete the copy at {@code ready}, or
+     * that begin before the goal.
+     */
+    private List<Link> neededLinks(Moment from, Moment ready) throws IOException {
         List<Link> needed = new ArrayList<>();
         BackupHistory.Links links = history.links(from.index());
         boolean wasNeeded = true;
         for (Link link = links.next(); link != null; link = links.next()) {
             Moment after = link.delta().after();
             boolean isNeeded = after.index() <= ready.index() || goal.includes(after);
-            // Members give an entry different times, so the delta after it may seem too late.
+            // Take one more delta than seems needed. Members give the same entry different times,
+            // so that delta may only seem to begin after the goal.
             if (isNeeded || wasNeeded) {
                 needed.add(link);
             }
@@ -149,7 +160,7 @@ public final class BackupReplay {
         return needed;
     }
 
-    private String problem(Moment reached) {
+    private String describeProblem(Moment reached) {
         return Objects.requireNonNullElse(
                 problem, history.name() + " lacks the changes after entry " + reached.index());
     }
@@ -159,7 +170,7 @@ public final class BackupReplay {
         ReadAhead parts = new ReadAhead(archive, names);
         for (String name : names) {
             RecordFormat.rows(name, ByteBuffer.wrap(parts.next()), receiver);
-            receiver.pause(false);
+            receiver.pause(/* isComplete= */ false);
             observer.progress(++done, total);
         }
     }
@@ -170,7 +181,8 @@ public final class BackupReplay {
                 new ReadAhead(archive, links.stream().map(link -> link.delta().name()).toList());
         for (int i = 0; i < links.size() && beyondGoal == null; i++) {
             Link link = links.get(i);
-            // After a missing delta, a longer one may still cover it.
+            // Deltas may overlap. So if one is missing, a longer one later in the list may still
+            // continue from here.
             boolean isNext =
                     link.delta().after().index() <= at.index() && link.last().index() > at.index();
             try {
@@ -190,6 +202,10 @@ public final class BackupReplay {
         return at;
     }
 
+    /**
+     * Passes on a delta's entries after {@code from}, up to the goal but at least up to {@code
+     * ready}. Returns the moment reached.
+     */
     private Moment apply(Link link, List<RecordFormat.Entry> entries, Moment from, Moment ready)
             throws IOException {
         String name = link.delta().name();
@@ -204,7 +220,7 @@ public final class BackupReplay {
                 continue;
             }
             if (beyondGoal != null) {
-                requireNoReturn(beyondGoal, moment);
+                requireClockNotSetBack(beyondGoal, moment);
             } else if (moment.index() > ready.index() && !goal.includes(moment)) {
                 beyondGoal = moment;
             } else {
@@ -216,12 +232,12 @@ public final class BackupReplay {
     }
 
     /** Fails if the time of the goal occurs twice in the history, because a clock was set back. */
-    private void requireOneSuchTime(Moment first) throws IOException {
+    private void requireUnambiguousTime(Moment first) throws IOException {
         Moment beyond = goal.includes(first) ? null : first;
         BackupHistory.Links links = history.links(first.index());
         for (Link link = links.next(); link != null; link = links.next()) {
             if (beyond != null) {
-                requireNoReturn(beyond, link.last());
+                requireClockNotSetBack(beyond, link.last());
             } else if (!goal.includes(link.last())) {
                 beyond = link.last();
             }
@@ -231,7 +247,7 @@ public final class BackupReplay {
     /**
      * Fails if an entry after {@code beyond}, which is past the goal, has a time before the goal.
      */
-    private void requireNoReturn(Moment beyond, Moment later) throws IOException {
+    private void requireClockNotSetBack(Moment beyond, Moment later) throws IOException {
         if (goal.millis() != RestoreGoal.ANY
                 && later.index() > beyond.index()
                 && later.millis() < goal.millis() - RestoreGoal.SKEW_MILLIS) {

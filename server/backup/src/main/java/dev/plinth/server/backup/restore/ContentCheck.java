@@ -17,11 +17,11 @@ import java.util.Map;
 
 /**
  * The result of reading all objects of a backup's history: which are damaged, and which need
- * another key. An object that was gone by then is not in here: it may have expired or been merged,
- * and {@link HistorySummary} finds out whether it is missing.
+ * another key. An object that had disappeared when it was read is not listed: it may have expired
+ * or been merged, and {@link HistorySummary} finds out whether it is missing.
  *
- * @param damaged what is wrong, by the object's name
- * @param locked the same for objects that have the right checksum but need another key
+ * @param damaged the error message for each damaged object, by its name
+ * @param locked the error message for each object that has the right checksum but needs another key
  */
 public record ContentCheck(Map<String, String> damaged, Map<String, String> locked) {
     /** The result to use if the objects were not read. */
@@ -34,13 +34,14 @@ public record ContentCheck(Map<String, String> damaged, Map<String, String> lock
         List<Copy> copies = history.copies();
         List<String> names = new ArrayList<>();
         copies.forEach(copy -> names.addAll(copy.partNames()));
-        int parts = names.size();
+        int partCount = names.size();
         BackupHistory.Links links = history.links(HistorySummary.firstIndex(copies));
         for (Link link = links.next(); link != null; link = links.next()) {
             names.add(link.delta().name());
         }
         ContentCheck check = new ContentCheck(new LinkedHashMap<>(), new LinkedHashMap<>());
-        // A history from before the encryption is intact without it.
+        // Read an unencrypted history without the keys, because they would make its objects look
+        // locked.
         ReadAhead contents =
                 new ReadAhead(
                         Ids.isEncrypted(history.last().name()) ? archive : archive.withoutKeys(),
@@ -48,7 +49,7 @@ public record ContentCheck(Map<String, String> damaged, Map<String, String> lock
         for (int i = 0; i < names.size(); i++) {
             String name = names.get(i);
             try {
-                parse(name, contents.next(), i < parts);
+                parse(name, contents.next(), i < partCount);
             } catch (BadObjectException e) {
                 if (!e.isMissing()) {
                     check.damaged.put(name, String.valueOf(e.getMessage()));

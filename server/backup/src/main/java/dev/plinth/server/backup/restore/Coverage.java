@@ -8,16 +8,17 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Collects the periods of a backup's history that its deltas cover without a gap. It needs memory
- * only for each gap.
+ * Collects the periods of a backup's history that its deltas, the objects with changes, cover
+ * without a gap. Periods that touch are joined, so the memory only grows with the number of gaps.
  */
 final class Coverage {
     /** The changes after one moment, up to another. */
     record Period(Moment after, Moment last) {}
 
-    /** By the index of their start. */
+    /** The periods, by the index of their start. */
     private final TreeMap<Long, Period> periods = new TreeMap<>();
 
+    /** Adds the period of a delta, and joins it with those that it touches or overlaps. */
     void add(Link link) {
         Moment after = link.delta().after();
         Moment last = link.last();
@@ -47,7 +48,7 @@ final class Coverage {
                 : periods.lastEntry().getValue().last();
     }
 
-    /** What is missing between two moments. */
+    /** Returns the periods between two moments that no delta covers. */
     List<Period> gaps(Moment from, Moment to) {
         List<Period> gaps = new ArrayList<>();
         for (Moment at = reach(from); at.index() < to.index(); ) {

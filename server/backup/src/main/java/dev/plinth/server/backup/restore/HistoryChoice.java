@@ -17,15 +17,16 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the history of a backup from which to restore a {@link RestoreGoal}. A target can have
- * several histories, of one cluster or of several. This class fails rather than guess between
- * clusters, or take an older state in place of one that the backup lacks.
+ * Chooses the history of a backup from which to restore a {@link RestoreGoal}. A history is a
+ * series of full copies and changes without a gap, stored in a chain of folders (segments). A
+ * target can have several histories, of one cluster or of several. This class fails rather than
+ * guess between clusters, or take an older state in place of one that the backup lacks.
  */
 public final class HistoryChoice {
     /**
-     * A history, as the user sees it.
+     * A history with the period that it covers, as the user sees it.
      *
-     * @param name unique in the target
+     * @param name the name for {@code --history}, which is unique in the target
      * @param first the first moment that can be restored; null if there is no complete copy
      */
     public record Extent(String name, BackupHistory history, @Nullable Moment first, Moment last) {
@@ -39,6 +40,7 @@ public final class HistoryChoice {
             return first != null && goal.includes(first);
         }
 
+        /** Whether the goal lies between the first and the last moment. */
         private boolean has(RestoreGoal goal) {
             return beginsBefore(goal)
                     && (goal.revision() <= last.revision() || goal.millis() <= last.millis());
@@ -58,7 +60,7 @@ public final class HistoryChoice {
     private final SegmentListing listing;
     private final List<Extent> all = new ArrayList<>();
 
-    /** Histories in a keyspace's folder that do not say whose they are. */
+    /** The histories in a keyspace's folder whose label, which names their cluster, is missing. */
     private List<Extent> unlabelled = List.of();
 
     private boolean isOfKeyspace;
@@ -90,7 +92,8 @@ public final class HistoryChoice {
     }
 
     /**
-     * Leaves only the histories of one keyspace, in a folder that others of its name may have used.
+     * Leaves only the histories of one keyspace, because other keyspaces with the same name may
+     * have used its folder.
      *
      * @param cluster the keyspace's cluster ID; empty for the only keyspace that the folder has
      * @throws IOException if there is no such history
@@ -145,7 +148,7 @@ public final class HistoryChoice {
                 all.stream().filter(each -> name.isEmpty() || each.name().equals(name)).toList();
         if (found.isEmpty()) {
             found = new ArrayList<>();
-            // The name of each of its folders means the history too.
+            // A history can also be chosen by the name of any of its folders.
             for (Extent each : all) {
                 if (each.history().name().equals(name)
                         || each.history().stretches().stream()
@@ -169,7 +172,7 @@ public final class HistoryChoice {
      *
      * @param name the user's choice; empty if there is none
      * @param warnings is told if the choice rests on clocks, or may not be what the user wants
-     * @throws IOException with the histories that there are
+     * @throws IOException if none or several fit. The message lists the candidates
      */
     public Extent choose(String name, RestoreGoal goal, Consumer<String> warnings)
             throws IOException {
@@ -179,8 +182,8 @@ public final class HistoryChoice {
         }
         Extent chosen =
                 goal.equals(RestoreGoal.NEWEST)
-                        ? newest(offered, warnings)
-                        : past(offered, goal, warnings);
+                        ? chooseNewest(offered, warnings)
+                        : chooseForPastGoal(offered, goal, warnings);
         if (!chosen.has(goal)) {
             requireNoUnlabelledAfter(chosen);
         }
@@ -203,18 +206,21 @@ public final class HistoryChoice {
         }
     }
 
-    private Extent newest(List<Extent> offered, Consumer<String> warnings) throws IOException {
-        List<Extent> open = open(offered);
-        Extent last = open.getLast();
-        if (open.size() > 1) {
-            for (Extent other : open.subList(0, open.size() - 1)) {
+    private Extent chooseNewest(List<Extent> offered, Consumer<String> warnings)
+            throws IOException {
+        List<Extent> unfollowed = open(offered);
+        Extent last = unfollowed.getLast();
+        if (unfollowed.size() > 1) {
+            // Only for histories of release 0.3, which have no cluster ID, may the clocks decide,
+            // and only if the others ended before the last one began.
+            for (Extent other : unfollowed.subList(0, unfollowed.size() - 1)) {
                 if (!last.cluster().isEmpty() || other.last().millis() >= start(last).millis()) {
-                    throw several(RestoreGoal.NEWEST, open);
+                    throw ambiguityError(RestoreGoal.NEWEST, unfollowed);
                 }
             }
             warnings.accept(
                     "release 0.3 has not recorded which history is the newest; going by their clocks:"
-                            + lines(open));
+                            + lines(unfollowed));
         }
         if (last.first() == null) {
             throw new IOException(
@@ -236,16 +242,20 @@ public final class HistoryChoice {
      * some cluster.
      */
     public List<Extent> open(List<Extent> offered) throws IOException {
-        List<Extent> open = new ArrayList<>();
+        List<Extent> unfollowed = new ArrayList<>();
         for (Extent each : offered) {
-            if (offered.size() == 1 || !isPast(each)) {
-                open.add(each);
+            if (offered.size() == 1 || !isFollowed(each)) {
+                unfollowed.add(each);
             }
         }
-        return open.isEmpty() ? offered : open;
+        return unfollowed.isEmpty() ? offered : unfollowed;
     }
 
-    private boolean isPast(Extent extent) throws IOException {
+    /**
+     * Whether a later history of the same cluster, or of a restore of it, has taken the place of
+     * this one.
+     */
+    private boolean isFollowed(Extent extent) throws IOException {
         Segment last = extent.history().last();
         for (Segment other : listing.segments()) {
             if (listing.succeeds(other, last)) {
@@ -253,11 +263,13 @@ public final class HistoryChoice {
             }
         }
         for (Extent other : all) {
-            // Of the groups that a keyspace has had, only one is active at a time.
+            // A restore changes the cluster ID, but keeps its lineage. Of the raft groups that a
+            // keyspace has had, only one is active at a time.
             if (!other.cluster().equals(extent.cluster())
                     && Lineage.isSame(other.cluster(), extent.cluster())
                     && other.history().last().number() > last.number()
-                    // But a main store may go on beside a trial restore of it.
+                    // But a main store may keep running beside a trial restore of it, so it must
+                    // have ended before the other began.
                     && (isOfKeyspace
                             || extent.last().millis()
                                     <= start(other).millis() + RestoreGoal.SKEW_MILLIS)) {
@@ -272,7 +284,10 @@ public final class HistoryChoice {
         return false;
     }
 
-    /** Whether index, revision and time all go on from one history to the other. */
+    /**
+     * Whether {@code later} begins after the end of {@code earlier} by index, revision and time, as
+     * if it continued the same log after a gap.
+     */
     private static boolean continuesLog(Extent later, Extent earlier) throws IOException {
         Moment start = start(later);
         Moment end = earlier.last();
@@ -293,15 +308,15 @@ public final class HistoryChoice {
     }
 
     /** Chooses the history for a goal with a revision or a time. */
-    private Extent past(List<Extent> offered, RestoreGoal goal, Consumer<String> warnings)
-            throws IOException {
+    private Extent chooseForPastGoal(
+            List<Extent> offered, RestoreGoal goal, Consumer<String> warnings) throws IOException {
         List<Extent> found = new ArrayList<>();
         for (Extent each : offered) {
             if (each.has(goal) || isUnchangedUntil(each, goal)) {
                 found.add(each);
             }
         }
-        List<Extent> open = open(offered);
+        List<Extent> unfollowed = open(offered);
         Extent idle = found.isEmpty() && mayBeIdle ? idleAt(offered, goal) : null;
         if (idle != null) {
             return idle;
@@ -309,7 +324,7 @@ public final class HistoryChoice {
         if (found.isEmpty()) {
             // Allow a time just after the end. A user who notes the time after the last write gets
             // a slightly later time than that write has.
-            for (Extent each : open) {
+            for (Extent each : unfollowed) {
                 if (each.beginsBefore(goal)
                         && goal.millis() <= each.last().millis() + RestoreGoal.SKEW_MILLIS) {
                     found.add(each);
@@ -323,27 +338,29 @@ public final class HistoryChoice {
             }
         }
         if (found.isEmpty()) {
-            throw lacks(offered, goal);
+            throw notCoveredError(offered, goal);
         }
         Extent chosen = found.getLast();
         List<Extent> rivals = new ArrayList<>();
         for (Extent other : offered) {
-            // A cluster whose own backup ends too early must not get the state of another one.
+            // A history that has the goal is a rival if its state there differs. One that ends
+            // before the goal is a rival if its cluster may still run, because that cluster must
+            // not get the state of another one.
             boolean isRival =
                     found.contains(other)
                             ? !agree(other, chosen, goal)
-                            : open.contains(other)
+                            : unfollowed.contains(other)
                                     && other.beginsBefore(goal)
                                     && !(other.cluster().isEmpty()
                                             && other.last().millis() < start(chosen).millis())
                                     && (goal.revision() == RestoreGoal.ANY
-                                            || open.contains(chosen));
+                                            || unfollowed.contains(chosen));
             if (isRival || other.equals(chosen)) {
                 rivals.add(other);
             }
         }
         if (rivals.size() > 1) {
-            throw several(goal, rivals);
+            throw ambiguityError(goal, rivals);
         }
         return chosen;
     }
@@ -369,7 +386,10 @@ public final class HistoryChoice {
         return present;
     }
 
-    /** Whether a time is between a history and the next one, which begins at the same revision. */
+    /**
+     * Whether the goal's time lies in the gap between a history and the next one, and no key has
+     * changed in that gap.
+     */
     private boolean isUnchangedUntil(Extent extent, RestoreGoal goal) throws IOException {
         if (goal.millis() == RestoreGoal.ANY || !extent.beginsBefore(goal)) {
             return false;
@@ -386,19 +406,20 @@ public final class HistoryChoice {
         return false;
     }
 
-    /** Whether two histories that both have a goal have the same state there. */
+    /** Whether two histories that both cover the goal have the same state there. */
     private boolean agree(Extent one, Extent other, RestoreGoal goal) throws IOException {
         Segment oneLast = one.history().last();
         Segment otherLast = other.history().last();
-        boolean isHandover =
+        boolean meetAtGoal =
                 one.last().revision() == goal.revision()
                         && Objects.requireNonNull(other.first()).revision() == goal.revision();
-        return isHandover
+        return meetAtGoal
                 || segmentAt(one, goal).equals(segmentAt(other, goal))
                 || listing.overtakes(oneLast, otherLast)
                 || listing.overtakes(otherLast, oneLast);
     }
 
+    /** Returns the name of the segment in which a history reaches the goal. */
     private static String segmentAt(Extent extent, RestoreGoal goal) throws IOException {
         for (BackupHistory.Stretch stretch : extent.history().stretches()) {
             Moment limit = stretch.limit();
@@ -409,7 +430,7 @@ public final class HistoryChoice {
         return extent.history().last().name();
     }
 
-    private static IOException lacks(List<Extent> offered, RestoreGoal goal) {
+    private static IOException notCoveredError(List<Extent> offered, RestoreGoal goal) {
         List<Extent> before = offered.stream().filter(each -> each.beginsBefore(goal)).toList();
         String last =
                 goal.millis() == RestoreGoal.ANY || before.isEmpty()
@@ -419,7 +440,7 @@ public final class HistoryChoice {
                 "the backup does not have " + goal + "." + last + " It has:" + lines(offered));
     }
 
-    private static IOException several(RestoreGoal goal, List<Extent> rivals) {
+    private static IOException ambiguityError(RestoreGoal goal, List<Extent> rivals) {
         return new IOException(
                 "several histories may have "
                         + goal

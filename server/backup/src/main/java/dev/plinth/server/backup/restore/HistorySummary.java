@@ -24,15 +24,19 @@ import java.util.Set;
  * @param bytes the stored size of the history
  */
 public record HistorySummary(List<Span> spans, List<String> problems, long bytes) {
+    /** How often the target is listed at most. */
     private static final int LOOKS_MAX = 4;
 
-    /** Every moment from {@code first} to {@code last} can be restored. */
+    /**
+     * A period in which every moment can be restored, with the number of its usable full copies.
+     */
     public record Span(Moment first, Moment last, int copies) {}
 
     /**
      * Makes the summary from the names of a history's objects.
      *
      * @param check what reading the objects has shown; {@link ContentCheck#NONE} if they were not
+     *     read
      */
     public static HistorySummary of(Archive archive, BackupHistory history, ContentCheck check)
             throws IOException {
@@ -100,11 +104,17 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
         return new HistorySummary(spans(usableCopies, usable), problems, bytes);
     }
 
-    /** No restore needs the changes up to this index. */
+    /**
+     * Returns the index at which the oldest copy began. No restore needs the changes up to there.
+     */
     static long firstIndex(List<Copy> copies) {
         return copies.stream().mapToLong(copy -> copy.start().index()).min().orElse(0);
     }
 
+    /**
+     * Whether all parts of a copy are stored and readable. Adds the missing and damaged ones to
+     * {@code problems}.
+     */
     private static boolean isUsable(
             Copy copy, Set<String> stored, ContentCheck check, List<String> problems) {
         boolean isUsable = true;
@@ -129,16 +139,17 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
             }
             Moment last = deltas.reach(copy.start());
             if (last.index() >= copy.ready().index()) {
-                spans.add(new Span(copy.ready(), last, 1));
+                spans.add(new Span(copy.ready(), last, /* copies= */ 1));
             }
         }
         return spans;
     }
 
+    /** Adds a line to {@code problems} for each period of missing changes since the oldest copy. */
     private static void findGaps(
             BackupHistory history, List<Copy> copies, Coverage deltas, List<String> problems)
             throws IOException {
-        // Not the history's end, which may have moved on since the deltas were listed.
+        // Do not use the history's end, because it may have moved on since the deltas were listed.
         Moment to = deltas.last(copies.getLast().ready());
         SegmentLabel label = history.last().label();
         to = label != null && label.start().index() > to.index() ? label.start() : to;
@@ -152,8 +163,9 @@ public record HistorySummary(List<Span> spans, List<String> problems, long bytes
     }
 
     /**
-     * A segment's changes before its oldest copy expire on their own if the segment before it
-     * belongs to another cluster, or if release 0.3 leads.
+     * Whether a gap is no loss, because it only spans a segment's changes before its oldest copy.
+     * Those may expire while the segment before it stays, if that segment belongs to another
+     * cluster, or if release 0.3 leads.
      */
     private static boolean hasExpired(BackupHistory history, Coverage.Period gap)
             throws IOException {

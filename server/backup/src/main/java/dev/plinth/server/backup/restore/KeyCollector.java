@@ -41,7 +41,8 @@ public final class KeyCollector implements BackupReplay.Receiver {
         }
         pair.wrap(value, 0, value.byteSize());
         long differsAt = value.asSlice(pair.keyOffset(), pair.keyLength()).mismatch(wanted);
-        // The row with an empty key marks a revision that a restore has bumped.
+        // differsAt is negative for the same key. A row with an empty key is no user's key: a
+        // restore writes it to raise the revision.
         if (pair.keyLength() > 0
                 && (differsAt < 0 || (isPrefix && differsAt == wanted.byteSize()))) {
             if (RevisionKey.isTombstone(key, 0, key.byteSize())) {
@@ -55,7 +56,7 @@ public final class KeyCollector implements BackupReplay.Receiver {
     @Override
     public void pause(boolean isComplete) {}
 
-    /** The pairs, in the order of their keys. */
+    /** Returns the collected keys and values, in the order of their keys. */
     public List<KeyValue> pairs() throws IOException {
         List<KeyValue> pairs = new ArrayList<>();
         for (byte[] encoded : found.values()) {

@@ -6,11 +6,11 @@ import java.time.Instant;
 /**
  * The state to restore: the last one with at most this revision and time.
  *
- * @param revision {@link #ANY} for no limit
- * @param millis {@link #ANY} for no limit
+ * @param revision the highest revision; {@link #ANY} for no limit
+ * @param millis the latest time, in milliseconds since the epoch; {@link #ANY} for no limit
  */
 public record RestoreGoal(long revision, long millis) {
-    /** In place of a limit. */
+    /** The value of a revision or time that is not limited. */
     public static final long ANY = Long.MAX_VALUE;
 
     static final long SKEW_MILLIS = Moment.SKEW_MILLIS;

@@ -1,6 +1,6 @@
 /**
- * Finds a state in a backup and reads it. The tools restore with this, and the simulator checks
- * with it what members report. See docs/develop/backup.md.
+ * Finds a state in a backup and reads it. The tools use this package for restores, and the
+ * simulator uses it to check what members report about their backup. See docs/develop/backup.md.
  */
 @NullMarked
 package dev.plinth.server.backup.restore;

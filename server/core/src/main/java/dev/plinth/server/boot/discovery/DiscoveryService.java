@@ -56,6 +56,7 @@ public final class DiscoveryService {
         void seconds(long seconds) throws InterruptedException;
     }
 
+    /** A part of the discovery that is repeated until it succeeds. */
     private interface Step<T> {
         T run(Channel service) throws StatusException, InterruptedException;
     }
@@ -129,6 +130,7 @@ public final class DiscoveryService {
         }
     }
 
+    /** Reads the number of initial members, which the operator has set. */
     private int size() throws DiscoveryException, InterruptedException {
         String key = registry + "/_config/size";
         RangeRequest request = RangeRequest.newBuilder().setKey(utf8(key)).build();
@@ -146,6 +148,7 @@ public final class DiscoveryService {
         return Integer.parseInt(text);
     }
 
+    /** Lists the registered members in the order of their registration. */
     private RangeResponse members(Channel calls) {
         RangeRequest request =
                 RangeRequest.newBuilder()
@@ -195,7 +198,10 @@ public final class DiscoveryService {
         return founders;
     }
 
-    /** Adds newly registered members until there are enough. */
+    /**
+     * Watches from revision {@code from} on, and adds newly registered members to {@code founders}
+     * until it has {@code size} of them.
+     */
     private void awaitMore(Channel calls, long from, int size, Map<String, String> founders)
             throws StatusException, InterruptedException {
         BlockingClientCall<WatchRequest, WatchResponse> watch =
@@ -227,6 +233,10 @@ public final class DiscoveryService {
         }
     }
 
+    /**
+     * Puts a registration into {@code founders}, which maps registry keys to their values. Only
+     * logs an invalid or repeated one.
+     */
     private void add(Map<String, String> founders, KeyValue member) {
         String key = member.getKey().toStringUtf8();
         String value = member.getValue().toStringUtf8();
@@ -248,7 +258,7 @@ public final class DiscoveryService {
                 authenticate(calls);
                 return step.run(calls);
             } catch (StatusException | StatusRuntimeException e) {
-                // The token may have expired.
+                // The authentication token may have expired.
                 headers.discardAll(TOKEN);
                 long seconds = 1L << Math.min(failures, BACKOFF_EXPONENT_MAX);
                 log.warn(

@@ -77,7 +77,7 @@ public final class DnsNameService implements NameService {
         }
     }
 
-    /** A record has the format {@code priority weight port target}. */
+    /** Parses SRV records. A record has the format {@code priority weight port target}. */
     private static List<Target> targets(String name, @Nullable Attribute records)
             throws IOException, NamingException {
         if (records == null) {
@@ -92,15 +92,15 @@ public final class DnsNameService implements NameService {
             }
             String host = words[3];
             if (host.equals(".")) {
-                // This says that the domain does not offer the service.
+                // The target "." says that the domain does not offer the service.
                 continue;
             }
             targets.add(
                     new Target(
                             host.endsWith(".") ? host.substring(0, host.length() - 1) : host,
-                            Integer.parseInt(words[2]),
-                            Integer.parseInt(words[0]),
-                            Integer.parseInt(words[1])));
+                            /* port= */ Integer.parseInt(words[2]),
+                            /* priority= */ Integer.parseInt(words[0]),
+                            /* weight= */ Integer.parseInt(words[1])));
         }
         return targets;
     }

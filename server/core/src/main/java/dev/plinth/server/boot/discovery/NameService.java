@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.util.List;
 
-/** The DNS lookups that we need. Tests replace this. */
+/** The DNS lookups that discovery needs. Tests use a fake implementation. */
 public interface NameService {
     /**
      * A server that offers a service.
@@ -15,7 +15,7 @@ public interface NameService {
      */
     record Target(String host, int port, int priority, int weight) {
         public Target(String host, int port) {
-            this(host, port, 0, 0);
+            this(host, port, /* priority= */ 0, /* weight= */ 0);
         }
     }
 

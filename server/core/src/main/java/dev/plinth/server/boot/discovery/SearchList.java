@@ -10,7 +10,7 @@ import java.util.List;
 
 /**
  * The domains of {@code resolv.conf} that complete a short name, with Go's rules. The C library
- * applies them to hosts, but the JDK does not apply them to SRV records.
+ * applies these domains to host names, but the JDK does not apply them to lookups of SRV records.
  *
  * @param domains without a final dot
  * @param dots from {@code options ndots:N}: a name with at least this many dots is first tried as
@@ -77,8 +77,8 @@ record SearchList(List<String> domains, int dots) {
                 names.add(name + "." + domain);
             }
         }
-        boolean isFirst = name.chars().filter(c -> c == '.').count() >= dots;
-        names.add(isFirst ? 0 : names.size(), name);
+        boolean triesBareNameFirst = name.chars().filter(c -> c == '.').count() >= dots;
+        names.add(triesBareNameFirst ? 0 : names.size(), name);
         return names;
     }
 }

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Finds the servers for clients of a domain through DNS, in the records {@code
+ * Finds the client endpoints of a domain's etcd servers through DNS, in the SRV records {@code
  * _etcd-client-ssl[-SUFFIX]._tcp} and {@code _etcd-client[-SUFFIX]._tcp}.
  */
 public final class SrvClients {
@@ -30,7 +30,7 @@ public final class SrvClients {
     }
 
     /**
-     * The servers; those with https come first.
+     * Looks up the servers. Those with https come first.
      *
      * @param suffix added to the service's name after a dash, unless empty
      * @throws DiscoveryException if neither type of record exists

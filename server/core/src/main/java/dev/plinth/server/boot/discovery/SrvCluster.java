@@ -12,9 +12,10 @@ import java.util.Set;
 /**
  * Finds the initial members through SRV records: first those of {@code
  * _etcd-server-ssl._tcp.DOMAIN} with https, then those of {@code _etcd-server._tcp.DOMAIN} with
- * http. If a record leads to an address that this member advertises, it is this member and gets its
- * name. The others are numbered, like in etcd from 0 for each of the two services. A record whose
- * host has no address is ignored, because that member would never appear.
+ * http. A record that leads to an address which this member advertises stands for this member, and
+ * gets this member's name. The others get numbers as names, which start at 0 for each of the two
+ * services, as in etcd. A record whose host has no address is ignored, because that member would
+ * never appear.
  */
 public final class SrvCluster {
     private final NameService names;
@@ -62,6 +63,11 @@ public final class SrvCluster {
         return String.join(",", found);
     }
 
+    /**
+     * Returns {@code name=url} for each usable record.
+     *
+     * @param own the addresses that this member advertises, in the form of {@link #key}
+     */
     private List<String> founders(
             SrvRecords records, String ownName, Set<String> own, List<ListenUrl> advertised) {
         String scheme = records.scheme();
@@ -107,6 +113,7 @@ public final class SrvCluster {
         }
     }
 
+    /** Resolves the URLs, and returns each address with its port in the form of {@link #key}. */
     private Set<String> addressesOf(List<ListenUrl> urls) throws DiscoveryException {
         Set<String> keys = new HashSet<>();
         for (ListenUrl url : urls) {

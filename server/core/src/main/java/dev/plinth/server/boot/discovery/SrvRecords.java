@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param scheme {@code https} for the records {@code _SERVICE-ssl._tcp.DOMAIN}, {@code http} for
  *     {@code _SERVICE._tcp.DOMAIN}
- * @param name of the records
+ * @param name the DNS name that was looked up
  * @param targets empty if the look-up failed
  * @param failure why it failed; null if it did not
  */

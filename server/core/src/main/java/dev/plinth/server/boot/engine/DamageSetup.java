@@ -20,7 +20,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Sets up what every member does about a damaged page or wrong keys, also without automatic repair.
+ * Sets up how a member reacts to a damaged page of its database, or to keys that differ from the
+ * other members'. Every member does this, even without automatic repair.
  */
 public final class DamageSetup {
     private static final long WATCH_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -43,16 +44,18 @@ public final class DamageSetup {
 
     /**
      * Creates the tasks that react to damage, and returns a function that adds them to the member's
-     * timers. Call this before its loops start.
+     * timers. Call this before the member's loops start.
+     *
+     * @param startAgain restarts the member, if only a new start can install a leader's snapshot
      */
     public Consumer<Timers> watch(
             Engine engine, MemberCore core, SuccessorFinder successorFinder, Runnable startAgain)
             throws StartException {
         ConsensusMember member = core.consensus().member();
         PageDamage pages = engine.opener().damage();
-        DamageMonitor watch;
+        DamageMonitor monitor;
         try {
-            watch =
+            monitor =
                     new DamageMonitor(
                             core.consensus(),
                             pages,
@@ -64,9 +67,11 @@ public final class DamageSetup {
             throw new StartException("cannot access member directory: " + e.getMessage(), e);
         }
         long electionNanos = TimeUnit.MILLISECONDS.toNanos(config.raft().electionMillis());
-        CorruptionHandover suspects =
+        // These two give up the leadership: if this member may have wrong keys, and if a damaged
+        // page keeps it from leading.
+        CorruptionHandover corruptionHandover =
                 new CorruptionHandover(successorFinder, clock, electionNanos, log);
-        DamageHandover handover =
+        DamageHandover damageHandover =
                 new DamageHandover(
                         successorFinder,
                         core.states()::takeDamagedTransfer,
@@ -82,9 +87,9 @@ public final class DamageSetup {
                 "1 if this member takes no writes, because they need a damaged page.",
                 () -> member.damage() == null ? 0 : 1);
         return timers -> {
-            timers.every(WATCH_NANOS, watch::turn);
-            timers.every(WATCH_NANOS, handover::turn);
-            timers.every(WATCH_NANOS, suspects::turn);
+            timers.every(WATCH_NANOS, monitor::turn);
+            timers.every(WATCH_NANOS, damageHandover::turn);
+            timers.every(WATCH_NANOS, corruptionHandover::turn);
         };
     }
 }

@@ -17,7 +17,8 @@ import java.util.List;
  * state that was read from them.
  *
  * @param backend the database; a leader's snapshot may replace it
- * @param opener opens the database that replaces it
+ * @param opener opens the database of such a snapshot
+ * @param version the etcd version that the member runs as
  * @param found the log, and what was read from it at start
  * @param peers initial members of a new cluster; empty if the member was restarted or joins a
  *     cluster

@@ -88,13 +88,15 @@ public final class EngineOpener {
      */
     public Engine open(DataDir dir, @Nullable ClusterPlan plan, RunningParts parts)
             throws StartException {
-        return open(dir, plan, null, parts);
+        return open(dir, plan, /* closed= */ null, parts);
     }
 
     /**
-     * Opens the member's files like the method above, but faster after a take-over.
+     * Opens the member's files like the method above, but faster if this process takes over the
+     * member from an old one.
      *
-     * @param closed what the process that has just closed the log says about it, if there is one
+     * @param closed the old process's description of the log that it has just closed; null if there
+     *     is none
      */
     public Engine open(
             DataDir dir, @Nullable ClusterPlan plan, @Nullable ClosedLog closed, RunningParts parts)
@@ -109,14 +111,16 @@ public final class EngineOpener {
         BackendSlot slot = new BackendSlot(openBackend(opener, dir));
         parts.onClose("database", slot);
         if (isRestart) {
-            // Nothing is written yet, so the encoding does not matter.
+            // This only reads the log, so it does not matter which version's encoding is given.
             finishReplacement(opener, dir, walFiles(dir, config.compat()), slot);
         }
         Backend backend = slot.get();
         ClusterView stored = Membership.read(backend);
         String lowest = lowestVersion(dir, plan, stored);
-        CompatVersion first = version(() -> stored, lowest).current();
-        WalFiles files = walFiles(dir, first);
+        // The etcd version that the member runs as at first. config.compat() is the highest
+        // allowed.
+        CompatVersion startVersion = version(() -> stored, lowest).current();
+        WalFiles files = walFiles(dir, startVersion);
         new StartDefragmentation(config.storage().startDefragMegabytes(), log).run(backend, clock);
         dir.removeLeftovers();
         LogChecks checks = new LogChecks(backend, dir.database(), log);
@@ -124,6 +128,7 @@ public final class EngineOpener {
         if (plan == null) {
             found = files.open(backend.consistentIndex(), closed);
             parts.onClose("log", found.log());
+            // The log must continue where the database ends.
             checks.requireReach(found, hadDatabase, config.storage().allowsLostLog());
             V2Check.run(new V2Data(config.storage().v2Deprecation(), log), disk, dir.snap(), found);
         } else {
@@ -156,13 +161,14 @@ public final class EngineOpener {
                     ByteSizes.text(backend.sizeInUseBytes()));
             membership.logRecovered();
         }
+        // The log and the database must belong to the same member.
         checks.requireOwner(files, found, membership.view());
         checks.requireVersion(membership.view(), config.compat());
-        if (first != config.compat()) {
+        if (startVersion != config.compat()) {
             log.info(
                     "keeping the cluster's version, so that etcd can still use the data",
                     "cluster-version",
-                    first.minor(),
+                    startVersion.minor(),
                     "remedy",
                     "once you stay with Plinth, run: plinth ctl upgrade "
                             + config.compat().minor());
@@ -179,7 +185,7 @@ public final class EngineOpener {
         }
         if (isRestart && config.cluster().forceNewCluster()) {
             found =
-                    new ForceNewCluster(WalFiles.form(first), log)
+                    new ForceNewCluster(WalFiles.form(startVersion), log)
                             .apply(found, backend.consistentIndex(), membership.view());
         }
         long beginNanos = clock.monotonicNanos();
@@ -195,6 +201,8 @@ public final class EngineOpener {
                                 MemoryPlan.ofProcess().restoreBytes(),
                                 options.sortBytes()));
         parts.onClose("store", store);
+        // Only a store that writes large changes to a temporary file (spills them) limits its
+        // events.
         if (options.spillBytes() > 0) {
             limitEvents(store, opener.quotas().of(StoreQuotas.Kind.REQUESTS));
         }
@@ -244,18 +252,18 @@ public final class EngineOpener {
     }
 
     /**
-     * Returns a version that the cluster is known to have had: the one recorded in {@link
-     * FormerVersion} for a restart, or that of the cluster which the member joins. Null if there is
-     * none.
+     * Returns a version that the cluster is known to have had: for a restart, the version before a
+     * downgrade, which {@link FormerVersion} has recorded; for a joining member, the cluster's
+     * version. Returns null if there is none. A record that no longer applies is deleted.
      */
     private @Nullable String lowestVersion(
             DataDir dir, @Nullable ClusterPlan plan, ClusterView stored) throws StartException {
-        CompatVersion kept =
+        CompatVersion storedVersion =
                 plan == null && !config.isCompatFixed()
                         ? CompatVersion.ofCluster(stored.version())
                         : null;
-        String former = new FormerVersion(disk, dir, log).restore(kept);
-        if (former != null && CompatVersion.ofCluster(former) != kept) {
+        String former = new FormerVersion(disk, dir, log).restore(storedVersion);
+        if (former != null && CompatVersion.ofCluster(former) != storedVersion) {
             log.info(
                     "returning to the version before the downgrade, unless that is still enabled",
                     "cluster-version",
@@ -266,6 +274,10 @@ public final class EngineOpener {
         return plan == null ? former : plan.clusterVersion();
     }
 
+    /**
+     * Decides which etcd version the member runs as: that of {@code --compat-version} if it is
+     * given, otherwise one that follows the cluster's.
+     */
     private MemberVersion version(Supplier<ClusterView> cluster, @Nullable String lowest) {
         return config.isCompatFixed()
                 ? MemberVersion.fixed(config.compat())
@@ -298,7 +310,7 @@ public final class EngineOpener {
         ReceivedSnapshots received =
                 new ReceivedSnapshots(disk, dir.snap(), log, new Metrics(), clock);
         try {
-            // Finding the log's beginning means reading all of it.
+            // Check this first, because finding the log's beginning means reading the whole log.
             if (!received.hasAny()) {
                 return;
             }
@@ -329,6 +341,10 @@ public final class EngineOpener {
         store.watchHub().shareHeap(options.buildTurn(), bytes -> hasMemory(budget, bytes));
     }
 
+    /**
+     * Whether the budget allows this many bytes; a total of 0 means no limit. If not, reports the
+     * shortage to the budget.
+     */
     private static boolean hasMemory(MemoryQuota budget, long bytes) {
         if (budget.totalBytes() == 0 || bytes <= budget.limitBytes()) {
             return true;

@@ -25,7 +25,8 @@ import java.util.function.IntSupplier;
 
 /**
  * The loops of a member's main work: raft, log, apply, committer, compactor, and watches that have
- * fallen behind. Each is an agent, which does the available work and then sleeps.
+ * fallen behind. Each is an agent, which does the available work in a <em>turn</em> and then
+ * sleeps.
  */
 public final class Loops {
     private static final long MILLI = 1_000_000L;
@@ -70,12 +71,13 @@ public final class Loops {
                             "watch-syncer",
                             hub::doWork,
                             clock,
-                            () -> (hub.slowWatcherCount() > 0 ? 100 : 300_000) * MILLI));
+                            /* idleNanos= */ () ->
+                                    (hub.slowWatcherCount() > 0 ? 100 : 300_000) * MILLI));
         }
     }
 
     /**
-     * Starts the loops. The member stops them.
+     * Starts the loops, and adds them to the parts that stop with the member.
      *
      * @param sockets the event loops, which run short turns of the raft loop and the apply loop
      *     when they bring them work
@@ -85,6 +87,7 @@ public final class Loops {
             Consensus consensus,
             PeerTransport transport,
             Iterable<EventExecutor> sockets) {
+        // Parts stop in the reverse order, so this runs when all loops have ended.
         parts.onClose(
                 "last checkpoint",
                 () -> {
@@ -92,8 +95,9 @@ public final class Loops {
                         return;
                     }
                     engine.store().compactor().saveIndexForStart();
-                    // The checkpoint may cause a snapshot, which must be noted in the log. The log
-                    // writer's thread has ended, so this one can do that.
+                    // forceCommit makes the database durable. That may cause a snapshot, which must
+                    // be noted in the log. The log writer's thread has ended, so this thread runs
+                    // its turn.
                     if (engine.backend().get().damage() == null) {
                         engine.backend().get().forceCommit();
                     }
@@ -106,6 +110,7 @@ public final class Loops {
         agents.committer().onWork(committer::wake);
         engine.store().compactor().onWork(compactor::wake);
         engine.store().watchHub().onWork(watches::wake);
+        // These three also let the threads that bring them work run their turns.
         CallerRunsAgent apply = new CallerRunsAgent(agents.apply());
         CallerRunsAgent wal = new CallerRunsAgent(agents.wal());
         CallerRunsAgent raft = new CallerRunsAgent(agents.raft());
@@ -128,7 +133,7 @@ public final class Loops {
         parts.onClose("loop", raftDriver);
     }
 
-    /** Starts another agent, and returns its waker. The member stops it. */
+    /** Starts another agent, and returns a task that wakes it. The agent stops with the member. */
     public Runnable startOne(Agent agent) {
         Driver driver = runner.drive(agent, Work.UPKEEP);
         driver.start();

@@ -64,9 +64,11 @@ import java.util.random.RandomGenerator;
  * loop, connected to the member's files and to everything that a log entry can change. The caller
  * connects these loops with the network and their threads.
  *
+ * @param policy what differs between the main store and a keyspace
  * @param applier executes the committed entries
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
+ * @param recorder counts and times the applied entries and the reads
  * @param received databases received from leaders
  * @param states provides snapshots for members that miss entries which the log no longer has
  */
@@ -156,6 +158,7 @@ public record MemberCore(
                         context,
                         removal);
         LongSupplier logBytesMax = () -> quotas.disk().logBytesMax(quota.limitBytes());
+        // An elastic log, which keyspaces use, sizes its files by the load and so needs a limit.
         if (engine.opener().options().wal().isElastic()
                 && engine.found().log() instanceof WalEntryLog files) {
             files.wal().limitTo(logBytesMax);
@@ -193,6 +196,7 @@ public record MemberCore(
                         clock,
                         recorder);
         applier.showLeasesIf(consensus.member()::showsLeasesOfKeys);
+        // This counter is exported only while the member runs as etcd 3.5.
         context.metrics()
                 .formerCounter(
                         "etcd_debugging_mvcc_range_total",
@@ -200,6 +204,7 @@ public record MemberCore(
                         () -> version.current() == CompatVersion.V3_5,
                         recorder.operations()::ranges);
         consensus.applyWith(applier::apply);
+        // Decides whether a snapshot may be sent while the alarm CORRUPT doubts this member's keys.
         SuspectSnapshots guard =
                 new SuspectSnapshots(
                         consensus.member(),
@@ -292,6 +297,10 @@ public record MemberCore(
                 .getTotalMemorySize();
     }
 
+    /**
+     * Wraps the installer, so that it first checks a snapshot for data of the v2 API, and sets a
+     * gauge while it runs.
+     */
     private static SnapshotInstaller checkedAndCounted(
             SnapshotInstaller installer, V2Data v2, Metrics metrics) {
         Gauge running =
@@ -299,9 +308,9 @@ public record MemberCore(
                         "etcd_server_snapshot_apply_in_progress_total",
                         "1 if the server is applying the incoming snapshot. 0 if none.");
         return snapshot -> {
-            Bytes store = snapshot.data();
-            if (store != null) {
-                v2.checkSnapshot(store.toArray(), "the leader's snapshot");
+            Bytes v2Store = snapshot.data();
+            if (v2Store != null) {
+                v2.checkSnapshot(v2Store.toArray(), "the leader's snapshot");
             }
             running.set(1);
             try {
@@ -368,7 +377,7 @@ public record MemberCore(
                                     catchUpBytes(raft, logBytes),
                                     spareBytes(raft, logBytes, engine),
                                     fileBytesMax,
-                                    raft.snapshotCount()
+                                    /* isExact= */ raft.snapshotCount()
                                             <= engine.opener().options().exactSnapshotCountMax())),
                     new Consensus.Recovered(
                             found.snapshotIndex(),
@@ -388,16 +397,19 @@ public record MemberCore(
     private static LongSupplier catchUpBytes(ServerConfig.Raft raft, MemoryQuota log) {
         long fixed = raft.catchUpBytes();
         if (fixed <= 0) {
+            // No size is configured.
             return log::limitBytes;
         }
         return () -> log.isShared() ? Math.min(fixed, log.limitBytes()) : fixed;
     }
 
+    /** How many bytes of entries stay in memory although no follower is known to lack them. */
     private static LongSupplier spareBytes(ServerConfig.Raft raft, MemoryQuota log, Engine engine) {
         LongSupplier most = catchUpBytes(raft, log);
         if (engine.opener().options().wal().isElastic()
                 && engine.found().log() instanceof WalEntryLog files) {
-            // The size of an elastic log's segments follows the load. With half of it as the limit,
+            // The size of an elastic log's segments follows the load. With half a segment as the
+            // limit,
             // each segment gets a snapshot, after which its file can be released.
             return () -> Math.min(most.getAsLong(), files.wal().segmentBytes() / 2);
         }

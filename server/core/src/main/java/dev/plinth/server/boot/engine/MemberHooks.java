@@ -78,7 +78,8 @@ final class MemberHooks implements Consensus.Hooks {
 
     @Override
     public void batchApplied() {
-        // The entries may have changed the cluster version.
+        // The entries may have changed the cluster version. Update what depends on it: the record
+        // of a downgrade, the database's storage version, and the metric.
         formerVersion.follow(version);
         storageVersion.follow();
         clusterVersion.follow();

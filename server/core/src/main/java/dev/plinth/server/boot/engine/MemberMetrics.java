@@ -25,24 +25,27 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.DoubleSupplier;
 
-/** Metrics that are read from the member's parts when someone requests them. */
+/**
+ * Registers the metrics that are read from the member's parts when someone requests them. Each
+ * public method adds those of one part.
+ */
 public final class MemberMetrics {
     private static final double NANOS = 1e9;
 
     /**
-     * All keys: from the smallest possible one, a zero byte, and without an end. They are only
-     * counted in the index, without reading any pairs.
+     * A query that counts all keys: from the smallest possible one, a zero byte, and without an
+     * end. It reads only the index, and no values.
      */
     private static final RangeQuery EVERY_KEY =
             new RangeQuery(
-                    new byte[1],
-                    new byte[0],
-                    0,
-                    0,
+                    /* key= */ new byte[1],
+                    /* end= */ new byte[0],
+                    /* limit= */ 0,
+                    /* revision= */ 0,
                     RangeQuery.SortOrder.NONE,
                     RangeQuery.SortTarget.KEY,
                     RangeQuery.KeysOnly.FROM_INDEX,
-                    true,
+                    /* countOnly= */ true,
                     RangeQuery.RevisionFilter.NONE);
 
     private final Metrics metrics;
@@ -93,6 +96,7 @@ public final class MemberMetrics {
         return (double) folder.toFile().getUsableSpace();
     }
 
+    /** Adds the metrics of the database, its keys, its watchers and its quotas. */
     public void database(BackendSlot backend, KeyValueStore store, BackendQuota quota) {
         new NamespaceMetrics(metrics).register(store.quotas());
         metrics.gauge(
@@ -148,6 +152,7 @@ public final class MemberMetrics {
         }
     }
 
+    /** Adds the metrics of proposals, read indexes and replication. */
     public void consensus(Consensus consensus) {
         metrics.gauge(
                 "etcd_server_proposals_pending",
@@ -174,6 +179,10 @@ public final class MemberMetrics {
                 () -> matchIndexes(consensus.member().progress()));
     }
 
+    /**
+     * Maps the present state to 1, and all others to 0. The shortcuts let followers commit entries
+     * and confirm reads in one round trip.
+     */
     private static Map<String, Double> states(ShortcutStatus present) {
         Map<String, Double> states = new LinkedHashMap<>();
         for (ShortcutStatus state : ShortcutStatus.values()) {
@@ -188,6 +197,7 @@ public final class MemberMetrics {
         return matches;
     }
 
+    /** Adds the member's role, raft indexes, version and ID. */
     public void member(LocalMember member, BooleanSupplier isLeader) {
         metrics.gauge(
                 "etcd_server_has_leader",
@@ -242,7 +252,7 @@ public final class MemberMetrics {
                 });
     }
 
-    /** Adds whether this member is a replica. */
+    /** Adds a gauge for whether this member is a replica: a learner that serves all calls. */
     public void replica(BooleanSupplier isReplica) {
         metrics.gauge(
                 "plinth_server_is_replica",

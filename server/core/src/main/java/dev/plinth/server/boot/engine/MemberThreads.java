@@ -13,7 +13,9 @@ import java.util.function.Supplier;
  * @param transfers runs tasks that may wait for the disk or a peer for a long time
  * @param calls supplies the pools for clients' calls. It is called once, just before the loops
  *     start, so that the pools stop after the loops, which pass tasks to them
- * @param sockets the event loops, which run the raft loop's turns when they bring it work
+ * @param agents runs the member's loops, such as the raft loop and the apply loop
+ * @param sockets the event loops, which may run the raft loop's work themselves when they have
+ *     queued some
  */
 public record MemberThreads(
         Executor passwords,

@@ -8,7 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
-/** Metrics about the usage of each prefix with a quota. */
+/** Registers the metrics for the usage of each namespace, which is a key prefix with a quota. */
 final class NamespaceMetrics {
     private final Metrics metrics;
 

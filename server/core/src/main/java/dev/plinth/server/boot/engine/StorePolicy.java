@@ -11,13 +11,17 @@ import java.security.SecureRandom;
 import java.util.concurrent.Executor;
 
 /**
- * How the stores of a process differ when they are assembled. The core is given a policy, and never
- * asks what kind of store it serves. The defaults are those of the main store.
+ * Decides what differs between the main store and a keyspace when they are assembled. The code that
+ * both share is given a policy, and never asks what kind of store it serves. The defaults are those
+ * of the main store.
  */
 public interface StorePolicy {
     StorePolicy MAIN = new StorePolicy() {};
 
-    /** Whether the raft loop of a sole voter may block, and so do the work of the other loops. */
+    /**
+     * Whether the raft loop of a sole voter may block. If so, it also does the work of the log
+     * writer and the apply loop.
+     */
     default boolean mayBlockRaftLoop() {
         return true;
     }
@@ -34,13 +38,17 @@ public interface StorePolicy {
 
     /**
      * Narrows the JWTs that this store accepts. All stores of a process sign with the same key from
-     * {@code --auth-token}, so a keyspace must reject the tokens of other stores.
+     * {@code --auth-token}, so a keyspace overrides this to reject the tokens of other stores. The
+     * default returns {@code tokens} unchanged.
      */
     default JwtTokens scope(JwtTokens tokens) {
         return tokens;
     }
 
-    /** Returns the log for warnings about the flags of the process. */
+    /**
+     * Returns the log for warnings about the flags of the process. A keyspace overrides this, so
+     * that it does not repeat the main store's warnings.
+     */
     default Log flagWarnings(Log log) {
         return log;
     }

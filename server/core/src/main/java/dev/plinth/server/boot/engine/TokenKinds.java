@@ -16,7 +16,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 
-/** Creates the type of token that {@code --auth-token} asks for. */
+/** Creates the issuer of the kind of authentication token that {@code --auth-token} asks for. */
 public final class TokenKinds {
     private static final long KEY_BYTES_MAX = 1 << 20;
 

@@ -12,9 +12,12 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** A member's listeners for clients, for an extension that serves further stores. Any thread. */
+/**
+ * A member's listeners for clients, for an extension that serves further stores (keyspaces) beside
+ * the main store. Any thread.
+ */
 public interface ClientPorts {
-    /** The member's own store; null until shortly before its ports accept connections. */
+    /** The services of the main store; null until shortly before its ports accept connections. */
     @Nullable StoreServices main();
 
     /** Completes when {@link #main} is no longer null, which may never happen. */
@@ -25,18 +28,18 @@ public interface ClientPorts {
      */
     StoreServices servicesOf(StoreServices.Store store) throws StartException;
 
-    /** The open connections that the member's own store serves. */
+    /** The open connections that the main store serves. */
     List<Channel> mainConnections();
 
     /**
-     * Lets a router decide on all further connections of the member's client ports.
+     * Lets a router choose the store for each further connection to the member's client ports.
      *
      * @return the connections that are open already, which the router does not get to see
      */
     List<Channel> routeWith(Router router);
 
     /**
-     * Accepts connections on the member's client ports before its own store is served. Call {@link
+     * Accepts connections on the member's client ports before the main store is served. Call {@link
      * #routeWith} first, with a router that expects {@link #main} to be null. This blocks briefly.
      */
     void listenEarly(MemoryBudget memory);

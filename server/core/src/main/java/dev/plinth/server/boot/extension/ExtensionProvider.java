@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Creates a module's extension. {@link java.util.ServiceLoader} finds it on the class path. */
 public interface ExtensionProvider {
-    /** The artifact that contains it. */
+    /** The name of the Maven artifact that contains the extension. */
     String module();
 
     /**

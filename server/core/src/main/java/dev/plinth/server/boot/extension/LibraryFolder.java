@@ -15,7 +15,10 @@ import java.util.List;
  * large libraries from there only when it needs them.
  */
 public record LibraryFolder(Path path) {
-    /** Finds the folder beside {@code lib/classpath}, where this class is. It need not exist. */
+    /**
+     * Returns the folder {@code lib/NAME}, which need not exist. The path is derived from this
+     * class's jar, which is in {@code lib/classpath}.
+     */
     public static LibraryFolder named(String name) throws IOException {
         try {
             URL jar = LibraryFolder.class.getProtectionDomain().getCodeSource().getLocation();

@@ -32,29 +32,30 @@ public interface MemberExtension {
      * {@link #opened} on. The result's {@link #announced} is called only once its keyspace is
      * active.
      *
-     * @return null for nothing
+     * @return null if this feature adds nothing to keyspaces
      */
     default @Nullable MemberExtension forKeyspace(KeyspaceHost keyspace) {
         return null;
     }
 
     /**
-     * Called when the services exist, and no port is served yet. Parts that are added now stop
-     * after the last call has its result.
+     * Called when the services exist, and no port is served yet. What the extension adds to {@link
+     * OpenedMember#parts} now is stopped after the last client call has its result.
      */
     default void attach(RunningMember member) throws StartException {}
 
     /**
-     * Like the method above, but called for the main store, which has client ports. The replica of
-     * a keyspace has none.
+     * Called instead of the method above for the main store, which has client ports. The replica of
+     * a keyspace has none. The default ignores the ports.
      */
     default void attach(RunningMember member, ClientPorts clients) throws StartException {
         attach(member);
     }
 
     /**
-     * Called when the member is about to take part in its cluster. Parts that are added now stop
-     * after the client listeners, while the member can still read and write.
+     * Called when the member is about to take part in its cluster. What the extension adds to
+     * {@link OpenedMember#parts} now is stopped after the client listeners, while the member can
+     * still read and write.
      */
     default void start(RunningMember member) throws StartException {}
 

@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * @param pageDamage learns of each damaged page of the database
  * @param wal null if the log has no files
  * @param applier executes an entry. An extension may wrap it, with {@link Consensus#applyWith}
- * @param additions registers the code that applies the entries that change an extension's own state
- * @param parts stops what is added to it, in the reverse order
+ * @param additions lets an extension register the code that applies its own kind of log entry
+ * @param parts collects what must stop with the member, and stops it in the reverse order
  */
 public record OpenedMember(
         MemberContext around,

@@ -15,7 +15,10 @@ import io.netty.util.concurrent.EventExecutor;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What an extension sees of a member whose services and connections to the other members exist. */
+/**
+ * A member as an extension sees it once the member's services and its connections to the other
+ * members exist.
+ */
 public interface RunningMember {
     OpenedMember opened();
 
@@ -24,13 +27,17 @@ public interface RunningMember {
     PeerTransport transport();
 
     /**
-     * The event loops of its sockets, if it has its own. The first one serves the other members.
+     * The event loops of the member's sockets; empty if it has none of its own. The first one
+     * serves the other members.
      */
     default Iterable<EventExecutor> sockets() {
         return List.of();
     }
 
-    /** What all extensions of this member add to a replica; null for nothing. Any thread. */
+    /**
+     * Returns the combined extension that this member's extensions add to one replica of a
+     * keyspace; null if they add nothing. Any thread.
+     */
     default @Nullable MemberExtension forKeyspace(KeyspaceHost keyspace) {
         return null;
     }
@@ -38,20 +45,20 @@ public interface RunningMember {
     /** Sends requests to the peer ports of other members. */
     PeerHttp http();
 
-    /** Serves a route of the peer port. Only for {@link MemberExtension#attach}. */
+    /** Serves a route of the peer port. Call this only from {@link MemberExtension#attach}. */
     void serve(PeerRoute route, PeerRouter.Endpoint endpoint);
 
     /**
-     * Serves one of Plinth's own gRPC methods, the {@link InsightCalls}, to the user root. Only for
-     * {@link MemberExtension#attach}.
+     * Serves one of Plinth's own gRPC methods, the {@link InsightCalls}, to the user root. Call
+     * this only from {@link MemberExtension#attach}.
      */
     void serve(
             MethodDescriptor<StringValue, StringValue> method,
             UnaryHandler.Method<StringValue> handler);
 
     /**
-     * Like the method above, for a call with a stream of responses. Only the main store has such
-     * calls.
+     * Serves a method like the one above, but with a stream of responses. Only the main store has
+     * such methods and overrides this; the default throws.
      */
     default void serveStream(
             MethodDescriptor<StringValue, ?> method,
@@ -61,8 +68,8 @@ public interface RunningMember {
     }
 
     /**
-     * Runs an agent until the member stops. If it throws, the process ends, or only the replica if
-     * this is one of a keyspace.
+     * Runs an agent (a loop) until the member stops. If the agent throws, the process ends. In a
+     * keyspace, only this replica ends.
      *
      * @return a task that wakes the agent
      */

@@ -6,7 +6,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * An extension's decision on how a member starts, which replaces what its flags say.
  *
- * @param cluster what a member without a log becomes; null if it continues with its files
- * @param isAlone whether it makes itself the only member, as with {@code --force-new-cluster}
+ * @param cluster the cluster that the member founds or joins; null leaves that to its files and
+ *     flags
+ * @param isAlone whether the member makes itself the cluster's only member, as with {@code
+ *     --force-new-cluster}
  */
 public record StartPlan(@Nullable ClusterPlan cluster, boolean isAlone) {}

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /** What an extension sees of a member whose files are not open yet. */
 public interface StartingMember {
-    /** Stops listening when closed. */
+    /** The listeners that {@link StartingMember#listen} has started. Closing this stops them. */
     interface Listening extends AutoCloseable {
         @Override
         void close();

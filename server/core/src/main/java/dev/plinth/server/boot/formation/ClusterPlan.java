@@ -22,6 +22,6 @@ public record ClusterPlan(
     /** A plan for a cluster whose version the member learns from the log. */
     public ClusterPlan(
             WalMetadata identity, List<Peer> firstMembers, List<ClusterMember> existing) {
-        this(identity, firstMembers, existing, null);
+        this(identity, firstMembers, existing, /* clusterVersion= */ null);
     }
 }

@@ -26,8 +26,8 @@ import java.util.stream.Stream;
 
 /**
  * The connection to the servers in {@code --discovery-endpoints}. As in etcd, the scheme of the
- * first one decides about TLS. Without a scheme, or with {@code unix}, any flag for TLS turns it
- * on.
+ * first one decides about TLS. Without a scheme, or with {@code unix}, any of the discovery's TLS
+ * flags turns TLS on.
  */
 record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements AutoCloseable {
     /** Prepares the connection without connecting. */
@@ -48,7 +48,7 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
         } catch (IllegalArgumentException e) {
             throw new StartException("--discovery-endpoints: " + e.getMessage(), e);
         }
-        GrpcChannels ways =
+        GrpcChannels channels =
                 new GrpcChannels(
                         servers,
                         routes,
@@ -56,11 +56,11 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
                         servers.getFirst().encrypts(hasTls) ? tls(discovery, log) : null);
         EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
         return new DiscoveryChannel(
-                ways.open(loop, builder -> configure(builder, discovery)), loop);
+                channels.open(loop, builder -> configure(builder, discovery)), loop);
     }
 
     private static void configure(NettyChannelBuilder builder, DiscoveryConfig discovery) {
-        // Connects to all at once, so that a server that is silent delays nothing.
+        // This policy connects to all servers at once, so one that does not respond delays nothing.
         builder.defaultLoadBalancingPolicy("round_robin");
         long pingNanos = discovery.pingIntervalNanos();
         long responseNanos = discovery.pingTimeoutNanos();
@@ -70,7 +70,10 @@ record DiscoveryChannel(ManagedChannel channel, EventLoopGroup loop) implements 
         }
     }
 
-    /** Netty uses whole milliseconds, and treats 0 as no limit. */
+    /**
+     * Converts the dial timeout. It rounds up, because Netty uses whole milliseconds, and treats 0
+     * as no limit.
+     */
     private static int connectMillis(long nanos) {
         long millis = Math.ceilDiv(nanos, 1_000_000L);
         return Math.clamp(millis, 0, Integer.MAX_VALUE);

@@ -8,8 +8,8 @@ import java.util.function.IntSupplier;
 
 /**
  * Shortens the first election timeout to two ticks, for {@code --initial-election-tick-advance},
- * once a newly started member is connected to two others. If there is a leader, it will be heard
- * from within that time.
+ * once a newly started member is connected to two others. If there is a leader, its heartbeat
+ * arrives within that time.
  */
 public final class FirstElection {
     private static final long LOOK_NANOS = 50_000_000L;
@@ -34,7 +34,9 @@ public final class FirstElection {
         this.log = log;
     }
 
-    /** Looks for connected peers, for at most five seconds. */
+    /**
+     * Checks the connections every 50 ms until the timeout is shortened, for at most five seconds.
+     */
     public void start(ScheduledExecutorService timer) {
         var _ =
                 timer.schedule(
@@ -48,8 +50,8 @@ public final class FirstElection {
     }
 
     /**
-     * Returns whether the wait was shortened. A single connection is not enough, because that
-     * member may have just started too.
+     * Shortens the timeout if at least two peers are connected, and returns whether it did. A
+     * single connection is not enough, because that member may have just started too.
      */
     boolean look() {
         int connected = connectedPeers.getAsInt();

@@ -62,7 +62,7 @@ public final class InitialMembers {
                 throw new StartException(
                         "discovery URL should not be set when joining existing initial cluster");
             }
-            return meet(discovery);
+            return viaDiscoveryService(discovery);
         } catch (ConfigException e) {
             throw new StartException("discovery: " + e.getMessage(), e);
         } catch (DiscoveryException e) {
@@ -85,7 +85,8 @@ public final class InitialMembers {
     }
 
     /** Registers this member with the discovery service, and waits there for the others. */
-    private ServerConfig meet(DiscoveryConfig discovery) throws StartException, ConfigException {
+    private ServerConfig viaDiscoveryService(DiscoveryConfig discovery)
+            throws StartException, ConfigException {
         String token = discovery.login().token();
         List<String> urls = ListenUrl.texts(config.cluster().advertisePeer());
         String name = config.identity().name();

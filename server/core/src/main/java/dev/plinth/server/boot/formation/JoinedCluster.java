@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * members, checks the flags against it, and takes this member's id from it.
  */
 public final class JoinedCluster {
-    /** What to do with a member whose files are gone or out of date. */
+    /** The advice in error messages about a member whose files are gone or out of date. */
     public static final String AFTER_LOSS =
             "if its data directory was emptied or replaced, remove the member from the cluster"
                     + " (member remove), add it again (member add), and start it on an empty directory"
@@ -40,19 +40,21 @@ public final class JoinedCluster {
     }
 
     /**
-     * Asks the other members.
+     * Asks the other members, and returns this member's ID, the cluster's members and its version.
      *
      * @throws StartException if no one responds, the lists differ, or the versions are incompatible
      */
     public ClusterPlan plan(RemoteCluster remote) throws StartException {
-        // The URL to advertise is already known to the others, so that flag may be missing.
+        // Check the name, but not --initial-advertise-peer-urls. The others know this member's URLs
+        // already, so that flag may be missing.
         NewCluster.requireOwnName(config);
         try {
             ClusterPlan plan = describedPlan(remote);
             String version = compatibleVersion(plan.existing(), plan.identity().memberId(), remote);
             requireAllowedLearners(plan.existing());
             requireNoVoteForReplica(plan);
-            return new ClusterPlan(plan.identity(), List.of(), plan.existing(), version);
+            return new ClusterPlan(
+                    plan.identity(), /* firstMembers= */ List.of(), plan.existing(), version);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new StartException("interrupted while asking the other members", e);
@@ -65,11 +67,11 @@ public final class JoinedCluster {
      * behind may still list a removed member with the same URLs, under its name. If this member
      * took over that id, it would soon exit, because it would learn that it was removed.
      *
-     * <p>If all lists name this member, the first one is used.
+     * <p>If this member has a name in all lists, the first list is used.
      */
     private ClusterPlan describedPlan(RemoteCluster remote)
             throws StartException, InterruptedException {
-        ClusterPlan named = null;
+        ClusterPlan firstWithName = null;
         StartException mismatch = null;
         for (String url : NewCluster.otherUrls(config)) {
             Described described = remote.describe(List.of(url), ASK_NANOS);
@@ -82,18 +84,20 @@ public final class JoinedCluster {
                 long own = ownId(existing);
                 ClusterPlan plan =
                         new ClusterPlan(
-                                new WalMetadata(own, described.clusterId()), List.of(), existing);
+                                new WalMetadata(own, described.clusterId()),
+                                /* firstMembers= */ List.of(),
+                                existing);
                 if (existing.stream()
                         .anyMatch(member -> member.id() == own && member.name().isEmpty())) {
                     return plan;
                 }
-                named = named == null ? plan : named;
+                firstWithName = firstWithName == null ? plan : firstWithName;
             } catch (StartException e) {
                 mismatch = mismatch == null ? e : mismatch;
             }
         }
-        if (named != null) {
-            return named;
+        if (firstWithName != null) {
+            return firstWithName;
         }
         throw mismatch != null
                 ? mismatch
@@ -114,6 +118,7 @@ public final class JoinedCluster {
         for (ClusterMember member : existing) {
             String name = match(member, local, idByName.keySet());
             if (name == null) {
+                // The text follows etcd's. No resolver error is kept here, so it always says <nil>.
                 throw new StartException(
                         prefix
                                 + ("PeerURLs: no match found for existing member (%s, %s), last"
@@ -134,6 +139,7 @@ public final class JoinedCluster {
      * The name of a member in {@code --initial-cluster}, found by its URLs; null if it is not
      * there. Compares the URLs as they are, and only then resolves their host names.
      *
+     * @param local the URLs in {@code --initial-cluster}, by name
      * @param taken names that were found for other members
      */
     private static @Nullable String match(

@@ -28,7 +28,7 @@ public final class NewCluster {
     }
 
     /**
-     * Computes the ids of the initial members.
+     * Plans the new cluster: computes the IDs of the cluster and of its initial members.
      *
      * @throws StartException if the flags contradict each other, or another member says that this
      *     one was a member before
@@ -43,7 +43,7 @@ public final class NewCluster {
         return plan;
     }
 
-    /** Like the method above, but without asking other members. */
+    /** Plans the new cluster from the flags alone, without asking other members. */
     public ClusterPlan founded() throws StartException {
         requireOwnUrls(config);
         List<ClusterMember> members = members();
@@ -52,7 +52,7 @@ public final class NewCluster {
                 members.stream()
                         .map(member -> new Peer(member.id(), Bytes.utf8(MemberJson.write(member))))
                         .toList(),
-                List.of());
+                /* existing= */ List.of());
     }
 
     private List<ClusterMember> members() {
@@ -66,12 +66,16 @@ public final class NewCluster {
                                         MemberIds.ofInitialMember(urls, config.cluster().token()),
                                         memberName,
                                         urls,
-                                        List.of(),
-                                        false)));
+                                        /* clientUrls= */ List.of(),
+                                        /* isLearner= */ false)));
         members.sort(Comparator.comparing(ClusterMember::id, Long::compareUnsigned));
         return members;
     }
 
+    /**
+     * Returns the IDs of this member and the cluster. The members must be sorted by ID, so that
+     * duplicates are neighbours.
+     */
     private WalMetadata identity(List<ClusterMember> members) throws StartException {
         String name = config.identity().name();
         long own = 0;
@@ -89,8 +93,9 @@ public final class NewCluster {
     }
 
     /**
-     * A member that has lost its data must not create the cluster again. If others know its client
-     * URLs, it has run before, because a member only publishes them then.
+     * Throws if this member has run before, because a member that has lost its data must not create
+     * the cluster again. It has run before if the others know its client URLs, which only a running
+     * member publishes.
      */
     private void requireNotBootstrapped(long id, RemoteCluster remote) throws StartException {
         List<String> others = otherUrls(config);

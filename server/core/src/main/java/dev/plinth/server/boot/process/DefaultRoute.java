@@ -17,7 +17,7 @@ public final class DefaultRoute {
     /** The address 0.0.0.0 in hexadecimal. */
     private static final String ANYWHERE = "00000000";
 
-    /** Columns of the file. */
+    // The indexes of three columns in /proc/net/route.
     private static final int DESTINATION = 1;
 
     private static final int METRIC = 6;

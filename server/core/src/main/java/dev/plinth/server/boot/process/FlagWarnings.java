@@ -9,8 +9,8 @@ import dev.plinth.server.state.apply.V2Data;
 import java.util.Map;
 
 /**
- * Warnings about the given flags, whether they come from the command line, a file or the
- * environment.
+ * Logs warnings about the flags that the operator has set, whether they come from the command line,
+ * a file or the environment.
  */
 public final class FlagWarnings {
     private static final long REQUEST_BYTES_ADVISED = 10L << 20;
@@ -100,6 +100,7 @@ public final class FlagWarnings {
         }
     }
 
+    /** Warns if a flag that the operator has set is deprecated, or has no effect in Plinth. */
     private static void tellOf(GoFlag flag, Log log) {
         String deprecated = DEPRECATED.get(flag.name());
         if (deprecated != null) {

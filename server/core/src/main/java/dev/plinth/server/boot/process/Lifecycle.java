@@ -50,7 +50,7 @@ public final class Lifecycle {
     private volatile boolean isForRepair;
 
     /**
-     * For a standalone server.
+     * Creates the lifecycle of a standalone server.
      *
      * @param notifySocket where systemd waits until clients are served; empty if it does not
      * @param beforeServing may delay the first clients for a moment
@@ -59,18 +59,20 @@ public final class Lifecycle {
             Log log, String notifySocket, Runnable beforeServing, WarmUpState warmUpState) {
         this(
                 log,
-                null,
+                /* halt= */ null,
                 beforeServing,
                 warmUpState,
                 sockets -> SystemdNotifier.readyInBackground(notifySocket, sockets, log));
     }
 
     /**
+     * Creates the lifecycle of an embedded member, which runs inside another program.
+     *
      * @param halt stops the member immediately, without any more writes
      * @param onServing runs when clients are served
      */
     public Lifecycle(Log log, Runnable halt, Consumer<SocketLoops> onServing) {
-        this(log, halt, () -> {}, WarmUpState.warm(), onServing);
+        this(log, halt, /* beforeServing= */ () -> {}, WarmUpState.warm(), onServing);
     }
 
     private Lifecycle(
@@ -101,7 +103,9 @@ public final class Lifecycle {
         beforeHalt = step;
     }
 
-    /** Completes when the member's loops run, with whether it is the only voter. */
+    /**
+     * Completes when the member's loops run. Its value says whether the member is the only voter.
+     */
     public CompletableFuture<Boolean> running() {
         return running;
     }
@@ -131,8 +135,9 @@ public final class Lifecycle {
     }
 
     /**
-     * Call this at the start. If a signal arrives now, there is nothing to close yet, but the
-     * process must still end by that signal.
+     * Installs the shutdown hook for the start; call this before the member starts. If a signal
+     * arrives meanwhile, there is nothing to close yet, but the process must still end by that
+     * signal.
      */
     public void starting() {
         Runtime.getRuntime().addShutdownHook(signalAtStart);
@@ -146,8 +151,8 @@ public final class Lifecycle {
     }
 
     /**
-     * Waits until the member stops by itself, and returns the exit code. A signal ends the process
-     * before that.
+     * Waits until the member has to stop by itself or to restart, closes its parts, and returns the
+     * exit code. If a signal arrives first, a shutdown hook closes the parts and ends the process.
      */
     public int awaitEnd(RunningParts parts) {
         Thread hook =
@@ -157,8 +162,9 @@ public final class Lifecycle {
                             log.info("received signal; shutting down", "signal", signal.words());
                             parts.close();
                             if (ProcessHandle.current().pid() == 1) {
-                                // The kernel does not let a signal end this process.
-                                ProcessExit.halt(log, 0, () -> {});
+                                // The kernel does not let a signal end PID 1, the first process of
+                                // a container.
+                                ProcessExit.halt(log, /* code= */ 0, /* lastStep= */ () -> {});
                             }
                             ProcessExit.bySignal(log, signal);
                         },
@@ -263,6 +269,7 @@ public final class Lifecycle {
 
     /** Whether raft has failed because the leader counts on entries that this member lacks. */
     public static boolean hasLostEntries(Throwable cause) {
+        // Raft's message begins like this if the leader's commit index is beyond this member's log.
         return cause instanceof RaftFatalError
                 && String.valueOf(cause.getMessage()).startsWith("tocommit(");
     }

@@ -23,6 +23,7 @@ public final class LifecycleLog {
         this.log = log;
     }
 
+    /** Logs the URLs on which the member is going to listen. */
     public void listeners() {
         log.info(
                 "configuring peer listeners",
@@ -34,9 +35,11 @@ public final class LifecycleLog {
                 ListenUrl.texts(config.listeners().client()));
     }
 
+    /** Logs the configuration in one line. */
     public void settings(boolean isRestart) {
         ServerConfig.Raft raft = config.raft();
         MaintenanceConfig maintenance = config.maintenance();
+        // At most one of the two is set. As in etcd, a number of revisions counts as nanoseconds.
         String retention =
                 GoDuration.format(Math.max(maintenance.keptNanos(), maintenance.keptRevisions()));
         log.info(
@@ -135,6 +138,7 @@ public final class LifecycleLog {
                 "write-only");
     }
 
+    /** Logs the database's quota, and the URLs that the member serves. */
     public void serving(long memberId) {
         long quota = config.storage().quotaBytes();
         log.info(
@@ -164,14 +168,14 @@ public final class LifecycleLog {
     }
 
     public void closing() {
-        stop("closing etcd server");
+        logStop("closing etcd server");
     }
 
     public void closed() {
-        stop("closed etcd server");
+        logStop("closed etcd server");
     }
 
-    private void stop(String message) {
+    private void logStop(String message) {
         log.info(
                 message,
                 "name",

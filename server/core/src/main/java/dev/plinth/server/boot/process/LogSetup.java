@@ -30,21 +30,22 @@ public final class LogSetup {
 
     private static List<String> outputs(ServerConfig.LogConfig config) {
         if (config.outputs().contains("/dev/null")) {
-            // As in etcd, this one silences the others.
+            // As in etcd, /dev/null among the outputs silences all of them.
             return List.of();
         }
         return config.outputs().isEmpty() ? List.of("default") : config.outputs();
     }
 
+    /** Returns the file that an output names, either as a path or as a {@code file:} URL. */
     private static Path path(String output, ServerConfig.LogConfig config) {
         String path = output.replaceFirst("^file:(//(localhost)?)?(?=/)", "");
         return Path.of(config.isUrl(output) ? PathEncoding.decode(path) : path);
     }
 
     private static OutputStream file(Path path, @Nullable LogRotation rotation) throws IOException {
-        // A device or a pipe cannot be renamed.
+        // Rotation renames the file, which is not possible for a device or a pipe.
         return rotation == null || (Files.exists(path) && !Files.isRegularFile(path))
-                ? new FileOutputStream(path.toFile(), true)
+                ? new FileOutputStream(path.toFile(), /* append= */ true)
                 : new RotatingFile(
                         path,
                         rotation,
@@ -85,12 +86,17 @@ public final class LogSetup {
     }
 
     /**
-     * From now on, no thread waits for the sink's present targets, nor for standard error, where
-     * Java and libraries print. See {@link ProcessExit} for the last lines.
+     * Moves the writing to background threads, so that no other thread waits for the sink's present
+     * targets. The same goes for standard error, where Java and libraries print. {@link
+     * ProcessExit} writes the lines that are still queued at the end.
      */
     public static void writeInBackground(LogSink sink) {
         ThreadFactory threads = Thread.ofPlatform().daemon().name("log-output").factory();
         sink.writeInBackground(threads);
-        System.setErr(new PrintStream(sink.queued(LogSink.standardError(), threads), false, UTF_8));
+        System.setErr(
+                new PrintStream(
+                        sink.queued(LogSink.standardError(), threads),
+                        /* autoFlush= */ false,
+                        UTF_8));
     }
 }

@@ -8,24 +8,25 @@ import java.util.function.LongSupplier;
 
 /**
  * Triggers a collection of the JVM's old generation when it has grown a lot since the last one. By
- * itself, the serial collector first enlarges the heap up to its maximum. Entries of a few KiB
+ * itself, the serial collector first enlarges the heap up to its maximum. Raft entries of a few KiB
  * remain in the in-memory log for longer than the time between two young collections, and become
- * garbage soon after. So 1 GiB of such entries resulted in a heap of 1.1 GB, of which only a tenth
- * was live.
+ * garbage soon after. Without this class, 1 GiB of such entries leads to a heap of 1.1 GB, of which
+ * only a tenth is live.
  *
  * <p>The old generation may grow by as much as is live, but at least by {@link #GROWTH_BYTES_MIN}.
  * A pause takes time proportional to the live data, so pauses take only a limited share of the time
  * that it takes to produce this much garbage. Other collectors handle this themselves.
  *
- * <p>A collection stops the member for 50 ms or more. So it returns smaller amounts of memory only
- * when no client has used a key for a while. One thread.
+ * <p>A collection stops the member for 50 ms or more. So smaller amounts of garbage are collected
+ * only when no client has used a key for a while. One thread calls {@link #turn} periodically.
  */
 public final class OldGenerationMonitor {
     /** How much the old generation may always grow before we collect it. */
     static final long GROWTH_BYTES_MIN = 256L << 20;
 
     /**
-     * How much it may grow once {@link #QUIET_TURNS} turns have passed without an operation. The
+     * How much it may grow once {@link #turn} has been called {@link #QUIET_TURNS} times without a
+     * client's operation in between. A quarter of the live data is allowed if that is more. The
      * garbage of a warm-up may exceed this, and is then collected.
      */
     static final long QUIET_GROWTH_BYTES_MIN = 16L << 20;

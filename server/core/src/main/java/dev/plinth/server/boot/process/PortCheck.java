@@ -23,8 +23,8 @@ public final class PortCheck {
     private PortCheck() {}
 
     /**
-     * Binds each address and releases it again, without listening. No two of the URLs may have the
-     * same address.
+     * Binds each address and releases it again, without listening. Unless ports are shared, no two
+     * of the URLs may have the same address.
      *
      * @param sharesPorts whether other processes may listen on the same ports
      * @throws StartException naming the first address that cannot be bound
@@ -61,8 +61,9 @@ public final class PortCheck {
     }
 
     /**
-     * The address to bind for a URL. The host of a {@code unix} URL is the path of its socket file.
-     * Removes such a file if an earlier process left it behind.
+     * Returns the address to bind for a URL, and deletes the socket file of a {@code unix} URL,
+     * which an earlier process may have left behind. The host of such a URL is the path of that
+     * file.
      */
     public static SocketAddress address(ListenUrl url, SocketLoops transport) throws IOException {
         if (!url.isUnix()) {

@@ -11,15 +11,19 @@ public final class ProcessExit {
     private ProcessExit() {}
 
     /**
-     * Writes the rest of the log. Call this last before {@link System#exit}. If an output is
-     * blocked, it ends the process itself.
+     * Writes the rest of the log. Call this last before {@link System#exit}. If standard output or
+     * error is blocked, this method ends the process itself, because the JVM would wait for that
+     * output.
      */
     public static void beforeExit(Log log, int code) {
         log.drain();
         exitIfBlocked(code);
     }
 
-    /** Ends the process without its shutdown hooks. */
+    /**
+     * Runs {@code lastStep}, writes the rest of the log, and ends the process without its shutdown
+     * hooks.
+     */
     static void halt(Log log, int code, Runnable lastStep) {
         try {
             lastStep.run();

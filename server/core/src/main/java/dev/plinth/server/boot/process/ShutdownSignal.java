@@ -11,7 +11,7 @@ enum ShutdownSignal {
     /** No signal. The process ends with its own exit code. */
     NONE(0, "none");
 
-    /** Java's exit code after a signal, without the signal's number. */
+    /** After a signal, Java's exit code is this plus the signal's number. */
     private static final int SIGNALLED = 128;
 
     private final int number;
@@ -43,8 +43,8 @@ enum ShutdownSignal {
     }
 
     /**
-     * Makes the process end by this signal after all hooks have run, or now if its output is
-     * blocked.
+     * Makes the process end by this signal after all hooks have run, or at once if nobody reads its
+     * standard output or error any more, because the JVM would wait for that forever.
      */
     void endProcess() {
         if (this != NONE) {
@@ -52,7 +52,7 @@ enum ShutdownSignal {
             boolean _ = EndBySignal.atExit(number);
             if (BlockedOutput.exists()) {
                 BlockedOutput.raise(number);
-                // No signal ends the first process of a container.
+                // Only the first process of a container gets here, because no signal ends it.
                 BlockedOutput.exit(SIGNALLED + number);
             }
         }

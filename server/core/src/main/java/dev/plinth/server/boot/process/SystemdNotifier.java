@@ -49,7 +49,8 @@ public final class SystemdNotifier {
     }
 
     /**
-     * Tells systemd which process is now the main process of the service, for a take-over.
+     * Tells systemd which process is now the main process of the service, when a new process takes
+     * over the member.
      *
      * @param socket the value of {@code NOTIFY_SOCKET}; if it is empty, nothing is sent
      */
@@ -57,7 +58,7 @@ public final class SystemdNotifier {
         if (socket.isEmpty()) {
             return;
         }
-        try (SocketLoops sockets = SocketLoops.open(1)) {
+        try (SocketLoops sockets = SocketLoops.open(/* loops= */ 1)) {
             send(socket, "MAINPID=" + pid, sockets);
         } catch (IOException e) {
             log.error("failed to notify systemd of the main process", "error", e.getMessage());

@@ -7,9 +7,10 @@ import dev.plinth.walio.io.Clock;
 import java.util.concurrent.Executor;
 
 /**
- * Implements {@code --wait-for-warm-up}. A member that has not finished its warm-up accepts no
- * clients, as long as a voter that has finished its own can serve them. The member votes and stores
- * entries meanwhile.
+ * Implements {@code --wait-for-warm-up}. The warm-up makes a new JVM compile the code that requests
+ * use; a member is <em>cold</em> before its end and <em>warm</em> after it. A member that has not
+ * finished its warm-up accepts no clients, as long as a voter that has finished its own can serve
+ * them. The member votes and stores entries meanwhile.
  */
 public final class WarmUpWait {
     /** The time between two checks of whether the wait is over. */
@@ -55,6 +56,7 @@ public final class WarmUpWait {
         }
     }
 
+    /** Runs {@code serve} if the wait is over, and otherwise checks again after a pause. */
     private void look(long startNanos, Runnable serve) {
         long waited = clock.monotonicNanos() - startNanos;
         if (waited < limitNanos && holdsClients()) {

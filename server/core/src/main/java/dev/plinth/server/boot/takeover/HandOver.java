@@ -34,11 +34,13 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The old process's side of a take-over, for one start of its member. It listens for the new
- * process, and stops the member when that asks for it. The process stays until the new member has
- * started, so that it can continue if that fails.
+ * The old process's side of a take-over, in which a new process replaces it and gets its listening
+ * sockets. There is one object for each start of the member. It listens for the new process, and
+ * stops the member when the new process asks for that. The old process stays until the new member
+ * has started, so that it can continue if that start fails.
  */
 public final class HandOver {
+    // How long the preparation waits for the saved key index, and for a snapshot.
     private static final Duration INDEX_LIMIT = Duration.ofMinutes(1);
     private static final Duration SNAPSHOT_LIMIT = Duration.ofSeconds(2);
 
@@ -56,12 +58,18 @@ public final class HandOver {
     private static final Duration END_LIMIT = Duration.ofSeconds(30);
 
     /**
-     * How long the old process waits before it ends. Ending keeps a core busy for a while, which
-     * the first calls of the new process need. Slow clients can also read their last responses
-     * meanwhile.
+     * How long the old process waits before it ends. Ending keeps a core busy for a while, and the
+     * first calls of the new process need that core. Slow clients can also read their last
+     * responses meanwhile.
      */
     private static final long LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+    /**
+     * The new process, once it has asked this member to stop.
+     *
+     * @param limit how long the new process may take to start
+     * @param member this process's member, which is stopping
+     */
     private record Successor(
             TakeOverConnection link, OtherProcess process, Duration limit, OpenedMember member) {}
 
@@ -76,20 +84,23 @@ public final class HandOver {
      */
     private final ThreadPoolExecutor worker =
             new ThreadPoolExecutor(
-                    0,
-                    1,
-                    1,
+                    /* corePoolSize= */ 0,
+                    /* maximumPoolSize= */ 1,
+                    /* keepAliveTime= */ 1,
                     TimeUnit.SECONDS,
                     new LinkedBlockingQueue<>(),
                     Thread.ofPlatform().daemon().name("hand-over").factory());
 
-    // Completed and changed under this lock.
+    // These two change only under this object's lock. The future completes when the member stops,
+    // or a new process has asked it to.
     private final CompletableFuture<Void> stopping = new CompletableFuture<>();
     private final Set<TakeOverConnection> links = new HashSet<>();
 
     private volatile @Nullable ListeningSocket listener;
     private volatile @Nullable Successor successor;
     private volatile boolean isComplete;
+
+    /** The sockets with which this process continues after a failed hand-over; otherwise null. */
     private volatile @Nullable InheritedState leftOver;
 
     public HandOver(SocketTable sockets, Lifecycle lifecycle, Clock clock, Log log) {
@@ -147,7 +158,7 @@ public final class HandOver {
         try {
             converse(link, member);
         } catch (EOFException _) {
-            // The new process only wanted to check something, or has ended.
+            // The new process has ended, or has only connected for its checks before its warm-up.
         } catch (IOException e) {
             log.warn("hand-over: abandoned", "error", e.getMessage());
         } finally {
@@ -160,7 +171,8 @@ public final class HandOver {
     }
 
     /**
-     * Runs the old process's part of the protocol in {@link TakeOverConnection}, up to the switch.
+     * Runs the old process's part of the protocol in {@link TakeOverConnection}, up to the message
+     * {@code switch}, after which the member stops.
      */
     private void converse(TakeOverConnection link, OpenedMember member) throws IOException {
         link.limitWaits(HELLO_LIMIT);
@@ -199,9 +211,10 @@ public final class HandOver {
             // in the log.
             throw new IOException(e.getMessage(), e);
         }
-        if (becomesSuccessor(link, member)) {
+        if (tryMakeSuccessor(link, member)) {
             log.info("hand-over: stopping", "new-pid", link.peer().pid());
             sockets.keep(wanted);
+            // This stops the member. It starts again in this process only if the new process fails.
             lifecycle.startAgain(/* isRepair= */ false);
         }
     }
@@ -212,17 +225,22 @@ public final class HandOver {
      * little, because root in any container on the host's network can connect.
      */
     private static boolean isUnlocked(Path dataDir) throws IOException {
-        try (DiskFile directory = new LinuxDisk().open(dataDir, 0, OpenFlag.READ)) {
+        try (DiskFile directory = new LinuxDisk().open(dataDir, /* mode= */ 0, OpenFlag.READ)) {
             try {
                 return directory.tryLock(LockKind.FLOCK_SHARED);
             } catch (IOException _) {
-                // Then the new process cannot lock it either.
+                // The file system cannot lock the directory, so the new process cannot lock it
+                // either.
                 return false;
             }
         }
     }
 
-    private synchronized boolean becomesSuccessor(TakeOverConnection link, OpenedMember member) {
+    /**
+     * Makes the process at this connection the successor. Returns false if the member is stopping
+     * already.
+     */
+    private synchronized boolean tryMakeSuccessor(TakeOverConnection link, OpenedMember member) {
         if (!stopping.complete(null)) {
             return false;
         }
@@ -314,6 +332,8 @@ public final class HandOver {
         long index = member.backend().get().durableConsistentIndex();
         WriteAheadLog wal = member.wal();
         if (wal != null && member.backend().get().damage() == null) {
+            // This takes a snapshot. Then wait until the log has its mark, where a start begins to
+            // read.
             member.consensus().shrink(/* freesFiles= */ true);
             boolean _ =
                     Polling.until(

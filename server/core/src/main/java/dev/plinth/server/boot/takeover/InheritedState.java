@@ -18,9 +18,10 @@ public record InheritedState(SocketTable sockets, Release release) {
     /**
      * What the old member knows about the files that it has closed.
      *
-     * @param writePath the way of writing the log that it has chosen by measuring; null unless it
-     *     has just handed over
-     * @param log null if the log must be opened as after any stop
+     * @param writePath the way of writing the log that the old member has chosen by measuring; null
+     *     if unknown, as in any start that is not a take-over
+     * @param log where the old member has closed the log, which makes opening it faster; null if
+     *     the log must be opened as after any stop
      */
     public record ClosedFiles(@Nullable WritePath writePath, @Nullable ClosedLog log) {
         static final ClosedFiles UNKNOWN = new ClosedFiles(null, null);
@@ -32,7 +33,7 @@ public record InheritedState(SocketTable sockets, Release release) {
         ClosedFiles await() throws StartException;
     }
 
-    /** For an ordinary start. */
+    /** Returns the state for an ordinary start, which inherits nothing. */
     public static InheritedState none(Log log) {
         return of(List.of(), () -> ClosedFiles.UNKNOWN, log);
     }

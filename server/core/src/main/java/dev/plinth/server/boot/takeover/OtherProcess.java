@@ -16,9 +16,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code /proc} tells about another process. A take-over uses it to find, watch and stop the
- * other side. A process that is not visible there, such as one with the ID 0, looks as if it had
- * ended.
+ * Another process, as {@code /proc} shows it. In a take-over, the old and the new process use this
+ * class to find, watch and stop each other. A process that is not visible there, such as one with
+ * the ID 0, looks as if it had ended.
  */
 final class OtherProcess {
     private static final Path PROC = Path.of("/proc");
@@ -38,7 +38,7 @@ final class OtherProcess {
         this.handle = pid > 0 ? ProcessHandle.of(pid) : Optional.empty();
     }
 
-    /** The effective user of this process. */
+    /** The effective user ID of the calling process. */
     static int ownUser() {
         return new OtherProcess(ProcessHandle.current().pid()).user();
     }
@@ -73,7 +73,7 @@ final class OtherProcess {
                 .anyMatch(line -> line.matches("lock:.*FLOCK.*WRITE.*"));
     }
 
-    /** Whether it has a segment of this log open. */
+    /** Whether the process has a segment of the write-ahead log in this directory open. */
     boolean usesLog(Path walDir) {
         for (Path descriptor : descriptors()) {
             // Only the file's name is taken from the descriptor, because its path may differ from
@@ -89,12 +89,12 @@ final class OtherProcess {
         return false;
     }
 
-    /** The TCP ports on which it listens. */
+    /** The TCP ports on which the process listens. */
     Set<Integer> ports() {
         List<String> targets = descriptors().stream().map(OtherProcess::target).toList();
         Set<Integer> ports = new HashSet<>();
         for (String table : List.of("tcp", "tcp6")) {
-            // sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode
+            // The columns: sl local_address rem_address st tx:rx tr:when retrnsmt uid timeout inode
             for (String line : lines(PROC.resolve("self/net").resolve(table))) {
                 String[] words = words(line);
                 if (words.length > 9
@@ -107,14 +107,15 @@ final class OtherProcess {
         return ports;
     }
 
-    /** Its memory that the kernel cannot take back, unlike cached files. */
+    /** The bytes of the process's memory that the kernel cannot take back, unlike cached files. */
     long residentBytes() {
+        // Both values are in KiB.
         return (Long.parseLong(status("RssAnon:", 1, "0"))
                         + Long.parseLong(status("RssShmem:", 1, "0")))
                 << 10;
     }
 
-    /** Its effective user; -1 if it has ended. */
+    /** The effective user ID of the process; -1 if it has ended. */
     int user() {
         return (int) Long.parseLong(status("Uid:", 2, "-1"));
     }
@@ -141,7 +142,10 @@ final class OtherProcess {
         return status("VmSize:", 1, "").isEmpty() || hasEnded();
     }
 
-    /** Whether it has closed all its files. Its parent need not have noticed yet. */
+    /**
+     * Whether the process has closed all its files. That is so if it is gone, and also if it is a
+     * zombie (state Z) whose other threads have ended.
+     */
     boolean hasEnded() {
         return !handle.map(ProcessHandle::isAlive).orElse(false)
                 || (status("State:", 1, "Z").equals("Z") && status("Threads:", 1, "1").equals("1"));
@@ -152,6 +156,10 @@ final class OtherProcess {
         return Polling.until(this::hasEnded, limit, clock);
     }
 
+    /**
+     * Returns one word of the line in {@code /proc/PID/status} that begins with {@code key}, which
+     * is column 0. Returns {@code otherwise} if there is none.
+     */
     private String status(String key, int column, String otherwise) {
         return lines(folder.resolve("status")).stream()
                 .map(OtherProcess::words)

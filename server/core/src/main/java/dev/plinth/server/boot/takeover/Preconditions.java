@@ -27,14 +27,15 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The checks that a new process makes before it stops the old one in a take-over. They find the
- * reasons for which its start would fail, as far as that is possible while the old process holds
- * the locks and ports. Each {@code check} method throws with the message for the operator.
+ * The checks that a new process makes before it stops the old one and takes over its member. They
+ * find the reasons for which the new process's start would fail, as far as that is possible while
+ * the old process holds the locks and ports. Each {@code check} method throws with the message for
+ * the operator.
  */
 final class Preconditions {
     /**
-     * What the new process needs beside the old one: the JVM, the warm-up, and the log's last
-     * entries. It builds its key index only after the old one has freed its own.
+     * The memory that the new process needs while the old one runs: for the JVM, the warm-up, and
+     * the log's last entries. It builds its key index only after the old one has freed its own.
      */
     static final long NEW_PROCESS_BYTES = 256L << 20;
 
@@ -68,6 +69,7 @@ final class Preconditions {
     static void checkFiles(ServerConfig config, DataDir dir, Clock clock) throws StartException {
         Log silent = Log.silent();
         InstantSource time = () -> Instant.ofEpochMilli(clock.wallMillis());
+        // The results are not needed: each of these calls throws if the real start would fail.
         boolean _ = dir.isUsed();
         new StorageCheck(new LinuxSystemView(new LinuxDisk()), new Metrics(), silent).run(config);
         var _ = PeerSecurity.open(config, time, new SecureRandom(), Runnable::run, silent);
@@ -91,13 +93,18 @@ final class Preconditions {
         for (ListenUrl url : urls(listeners)) {
             tried.add(
                     !url.isUnix() && oldPorts.contains(url.port())
-                            ? new ListenUrl(url.scheme(), url.host(), 0, url.text(), null)
+                            ? new ListenUrl(
+                                    url.scheme(),
+                                    url.host(),
+                                    /* port= */ 0,
+                                    url.text(),
+                                    /* plain= */ null)
                             : url);
         }
         PortCheck.check(tried, listeners.reusePort());
     }
 
-    /** Whether the member will ask for a socket of the running process. */
+    /** Whether the new process's member will use this listening socket of the old process. */
     static boolean isWanted(SharedSocket socket, ServerConfig.Listeners listeners)
             throws IOException {
         for (ListenUrl url : urls(listeners)) {

@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * data directory.
  *
  * @param program its name, for the log
- * @param link the connection to it; null if it cannot hand over, like etcd
+ * @param link the connection to it; null if it cannot hand over its sockets, for example because it
+ *     is etcd
  * @param sockets the listening sockets that it has offered. Closing this record closes them
  */
 record Predecessor(
@@ -36,18 +37,18 @@ record Predecessor(
     /**
      * Finds the process that has the data open. Returns null if there is none.
      *
-     * @throws StartException if one has, but this process must not replace it
+     * @throws StartException if there is such a process, but this process must not replace it
      */
     static @Nullable Predecessor find(DataDir dir) throws IOException, StartException {
         if (!dir.hasDatabase()) {
             return null;
         }
-        Predecessor found = ask(dir);
+        Predecessor found = bySocket(dir);
         return found != null ? found : byLock(dir);
     }
 
     /** Finds a Plinth process by connecting to its take-over socket; null if none responds. */
-    private static @Nullable Predecessor ask(DataDir dir) throws IOException, StartException {
+    private static @Nullable Predecessor bySocket(DataDir dir) throws IOException, StartException {
         TakeOverConnection link = TakeOverConnection.connect(dir.root());
         if (link == null) {
             return null;
@@ -57,8 +58,8 @@ record Predecessor(
         Predecessor found = null;
         try {
             PeerCredentials peer = link.peer();
-            // Any user can listen on an abstract socket of that name, so the listener's user is
-            // checked.
+            // Any user can listen on an abstract socket of that name, so trust the listener only if
+            // it runs as root, as the directory's owner or as this process's user.
             if (peer.uid() == 0
                     || Preconditions.mayTakeOver(
                             peer.uid(),
@@ -71,7 +72,7 @@ record Predecessor(
                                 new OtherProcess(peer.pid()), "Plinth " + release, link, sockets);
             }
         } catch (EOFException _) {
-            // It is stopping.
+            // The old process is stopping.
         } finally {
             if (found == null) {
                 sockets.forEach(SharedSocket::close);
@@ -81,7 +82,10 @@ record Predecessor(
         return found;
     }
 
-    /** Collects its sockets, and returns its release. */
+    /**
+     * Greets the old process, and adds the sockets that it offers to {@code sockets}. Returns its
+     * version of Plinth.
+     */
     private static String greet(TakeOverConnection link, DataDir dir, List<SharedSocket> sockets)
             throws IOException, StartException {
         link.send(
@@ -100,6 +104,7 @@ record Predecessor(
                             + dir.wal()
                             + "; check --wal-dir");
         }
+        // The descriptors arrive in the order of the offers.
         link.receiveDescriptors(
                 offered.size(),
                 descriptor -> sockets.add(offered.get(sockets.size()).with(descriptor)));
@@ -112,7 +117,8 @@ record Predecessor(
     private static @Nullable Predecessor byLock(DataDir dir) throws IOException, StartException {
         OtherProcess holder = OtherProcess.holderOf(dir.database());
         if (holder == null) {
-            try (DiskFile database = new LinuxDisk().open(dir.database(), 0, OpenFlag.READ)) {
+            try (DiskFile database =
+                    new LinuxDisk().open(dir.database(), /* mode= */ 0, OpenFlag.READ)) {
                 if (database.tryLock(LockKind.FLOCK_SHARED)) {
                     return null;
                 }
@@ -125,7 +131,7 @@ record Predecessor(
         int user = holder.user();
         if (usesLog && user != -1) {
             requireOwner(dir, user);
-            return new Predecessor(holder, holder.name(), null, new ArrayList<>());
+            return new Predecessor(holder, holder.name(), /* link= */ null, new ArrayList<>());
         }
         throw new StartException(
                 "process %s (%s) has locked %s, but has no log open in %s; check --wal-dir, or wait if it is starting, stopping or a tool"
@@ -142,7 +148,7 @@ record Predecessor(
         }
     }
 
-    /** The TCP ports on which it listens. */
+    /** The TCP ports on which the old process listens. */
     Set<Integer> ports() {
         return link == null
                 ? process.ports()

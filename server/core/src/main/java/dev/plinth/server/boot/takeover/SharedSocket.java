@@ -10,8 +10,9 @@ import java.nio.file.Path;
 /**
  * A listening socket that a take-over passes from the old process to the new one.
  *
- * @param isOfKeyspace whether the catalog of keyspaces has asked for it, instead of a flag
- * @param descriptor {@link #NO_DESCRIPTOR} before it has arrived, and without the epoll transport
+ * @param isOfKeyspace whether it is the port of a keyspace, and not one that a flag names
+ * @param descriptor the file descriptor; {@link #NO_DESCRIPTOR} before it has arrived from the old
+ *     process, and without the epoll transport
  */
 record SharedSocket(Address address, boolean isOfKeyspace, int descriptor) {
     static final int NO_DESCRIPTOR = -1;

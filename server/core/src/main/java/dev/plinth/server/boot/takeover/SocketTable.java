@@ -18,22 +18,24 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * All listening sockets of a member. It binds each socket, or reuses one with the same address that
- * a take-over has inherited. For the next take-over, it keeps them open after the member has
- * stopped. Any thread.
+ * was inherited from the old process in a take-over. When a new process takes over from this one (a
+ * <em>hand-over</em>), it keeps the sockets open after the member has stopped. Any thread.
  */
 public final class SocketTable {
     /** Who connects to a socket. */
     public enum Use {
         PEERS,
-        /** Also for metrics. */
+        /** Clients of the main store, and of the ports for metrics. */
         CLIENTS,
         KEYSPACE
     }
 
     private final Log log;
 
-    // Guarded by this.
+    /** The inherited sockets that nothing has asked for yet. Guarded by this. */
     private final List<SharedSocket> unclaimed = new ArrayList<>();
+
+    /** The sockets in use, each with its description for a hand-over. Guarded by this. */
     private final Map<ListeningSocket, SharedSocket> open = new LinkedHashMap<>();
 
     /** The sockets that the next process wants; null unless the member stops for a hand-over. */
@@ -65,6 +67,9 @@ public final class SocketTable {
         return null;
     }
 
+    /**
+     * Takes the URL's inherited socket out of {@code unclaimed}; null if there is no usable one.
+     */
     private synchronized @Nullable SharedSocket claim(ListenUrl url) {
         SharedSocket socket = inherited(url);
         unclaimed.remove(socket);
@@ -75,7 +80,10 @@ public final class SocketTable {
         return socket;
     }
 
-    /** Returns a socket that accepts no connections yet. Closing it also removes its file. */
+    /**
+     * Returns an inherited or newly bound socket that accepts no connections yet. The file of a
+     * Unix socket is replaced when it is bound, and removed when it is closed.
+     */
     public ListeningSocket listen(ListenUrl url, Use use, SocketLoops loops) throws IOException {
         SharedSocket.Address address = SharedSocket.Address.of(url);
         SharedSocket inherited = claim(url);
@@ -123,17 +131,23 @@ public final class SocketTable {
         return new LinkedHashMap<>(open);
     }
 
-    /** The member is about to stop for a hand-over, and these sockets must outlast it. */
+    /**
+     * Notes that the member is about to stop for a hand-over, and that these sockets must stay
+     * open.
+     */
     void keep(List<ListeningSocket> sockets) {
         kept = Set.copyOf(sockets);
     }
 
-    /** Whether the member stops because another one is about to continue. */
+    /** Whether the member stops because a new process takes over. */
     public boolean isHandedOver() {
         return kept != null;
     }
 
-    /** Leaves further connections of the kept sockets in the kernel, and closes the others. */
+    /**
+     * Stops accepting on all sockets. Those given to {@link #keep} stay open, so new connections
+     * wait in the kernel. The other sockets are closed.
+     */
     public void stopAccepting() {
         Set<ListeningSocket> wanted = Objects.requireNonNull(kept);
         for (ListeningSocket socket : all().keySet()) {
@@ -145,7 +159,10 @@ public final class SocketTable {
         }
     }
 
-    /** The sockets that are left when the member has stopped. The caller now owns them. */
+    /**
+     * Removes and returns the sockets that are still open when the member has stopped. The caller
+     * now owns them.
+     */
     synchronized List<SharedSocket> takeKept() {
         List<SharedSocket> sockets = new ArrayList<>();
         open.forEach((socket, shared) -> {

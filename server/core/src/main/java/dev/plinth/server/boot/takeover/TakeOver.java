@@ -25,9 +25,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The new process's side of {@code --take-over}. It does everything that can fail or take long
- * while the old process still serves. Then it makes the old process stop, and starts the member
- * with the sockets and files that the old process leaves.
+ * The new process's side of {@code --take-over}, which replaces the running process of a member. It
+ * does everything that can fail or take long while the old process still serves. Then it makes the
+ * old process stop, and starts the member with the sockets and files that the old process leaves.
  *
  * <p>The locks of the database and of the log keep two processes from writing, as at any start. The
  * lock of the data directory keeps two take-overs apart, and the old process hands over only while
@@ -37,15 +37,18 @@ public final class TakeOver {
     /** For tests: the step after which this process waits until the old one has ended. */
     private static final String HOLD_PROPERTY = "plinth.take-over.hold";
 
-    /** Saving the index of a large database takes seconds. */
+    /**
+     * How long the old process may take to prepare. Saving the key index of a large database takes
+     * seconds.
+     */
     private static final Duration PREPARE_LIMIT = Duration.ofMinutes(5);
 
     /** How long a process may take to end once it has closed the connection. */
     private static final Duration END_LIMIT = Duration.ofMinutes(1);
 
     /**
-     * How long the new member may take to serve before the take-over counts as complete anyway. A
-     * member without a quorum does not serve, whichever process runs it.
+     * How long the new member may take to begin serving before the take-over counts as complete
+     * anyway. A member without a quorum does not serve, whichever process runs it.
      */
     private static final long SERVING_SECONDS = 2;
 
@@ -53,15 +56,24 @@ public final class TakeOver {
     private final DataDir dir;
     private final String notifySocket;
 
-    /** Set if this is the reload of a systemd service. */
+    /**
+     * The process ID of the systemd service's main process if this is a reload of that service;
+     * otherwise null.
+     */
     private final @Nullable String mainPid;
 
     private final Clock clock;
     private final Log log;
 
     private @Nullable DiskFile directoryLock;
+
+    /** The old process, from when it is told to stop until this member has started. */
     private @Nullable Predecessor replaced;
+
+    /** Null until the old process has closed its files. */
     private @Nullable ClosedFiles closedFiles;
+
+    /** When the old process was told to stop, for the duration in the log. */
     private long switchNanos;
 
     public TakeOver(ServerConfig config, Map<String, String> environment, Clock clock, Log log) {
@@ -79,9 +91,10 @@ public final class TakeOver {
     }
 
     /**
-     * Returns when the process that has the data open is stopping, or there is none.
+     * Makes the process that has the data open stop, and returns what the member inherits from it.
+     * This returns as soon as that process is stopping, or if there is none.
      *
-     * @param warmUp runs if there is a process to replace, while that serves
+     * @param warmUp runs if there is a process to replace, while that process still serves
      * @throws StartException if the take-over is refused, so that the old process keeps running
      */
     public InheritedState run(Runnable warmUp) throws StartException {
@@ -115,13 +128,14 @@ public final class TakeOver {
         if (!Files.exists(dir.root())) {
             return;
         }
-        DiskFile directory = new LinuxDisk().open(dir.root(), 0, OpenFlag.READ);
+        DiskFile directory = new LinuxDisk().open(dir.root(), /* mode= */ 0, OpenFlag.READ);
         directoryLock = directory;
         boolean isLocked;
         try {
             isLocked = directory.tryLock(LockKind.FLOCK_EXCLUSIVE);
         } catch (IOException _) {
-            // NFS cannot lock a directory. The old process still hands over only once.
+            // NFS cannot lock a directory. Go on without the lock: the old process hands over only
+            // once anyway.
             return;
         }
         if (!isLocked) {
@@ -201,7 +215,7 @@ public final class TakeOver {
             return nobodyThere();
         }
         try {
-            // The start must not stop for the garbage of the warm-up.
+            // Collect the warm-up's garbage now, so that no collection pauses the start.
             System.gc();
             reached("warm", old.process());
             TakeOverConnection link = old.link();
@@ -220,7 +234,8 @@ public final class TakeOver {
                 "take-over: the running process cannot hand over; stopping it with SIGTERM",
                 "pid",
                 pid);
-        // First, because systemd stops the whole service when its main process ends.
+        // Become the main process first, because systemd stops the whole service when its main
+        // process ends.
         SystemdNotifier.setMainProcess(notifySocket, ProcessHandle.current().pid(), log);
         switchNanos = clock.monotonicNanos();
         if (!old.process().terminate()) {
@@ -232,6 +247,10 @@ public final class TakeOver {
         return InheritedState.none(log);
     }
 
+    /**
+     * Tells the old process to prepare and then to stop. Keeps those of its sockets that the new
+     * member will use, and drops the others.
+     */
     private InheritedState switchWith(Predecessor old, TakeOverConnection link)
             throws IOException, StartException {
         List<SharedSocket> wanted = new ArrayList<>();
@@ -252,7 +271,8 @@ public final class TakeOver {
             link.send(TakeOverMessage.of(TakeOverConnection.PREPARE));
             link.receive().require(TakeOverConnection.PREPARED);
             reached("prepared", old.process());
-            // There is no way back, however long the old process needs for its files.
+            // From here on the take-over cannot be abandoned, so wait however long the old process
+            // needs to close its files.
             link.limitWaits(Polling.FOR_EVER);
             for (TakeOverMessage drop : drops) {
                 link.send(drop);
@@ -264,13 +284,15 @@ public final class TakeOver {
             closedFiles = awaitEnd(old);
         }
         if (!drops.isEmpty()) {
-            // A dropped socket may be in the way of a new one.
+            // A dropped socket may occupy the port of a new one, so wait until the old member has
+            // stopped.
             var _ = awaitRelease(old, link);
         }
         // The member sets up its sockets and reads its certificates while the old one stops.
         return InheritedState.of(wanted, () -> awaitRelease(old, link), log);
     }
 
+    /** Waits until the old process has closed its files. Later calls return at once. */
     private ClosedFiles awaitRelease(Predecessor old, TakeOverConnection link)
             throws StartException {
         if (closedFiles == null) {
@@ -300,8 +322,9 @@ public final class TakeOver {
     }
 
     /**
-     * Call this when the member has started. Lets the old process end, unless this member fails at
-     * once. Returns at once.
+     * Call this when the member has started; it does not block. It lets the old process end once
+     * this member serves, or after {@link #SERVING_SECONDS}, but not if {@code serving} fails
+     * before that.
      */
     public void memberStarted(CompletableFuture<Void> serving) {
         Predecessor old = replaced;
@@ -330,7 +353,7 @@ public final class TakeOver {
                 link.send(TakeOverMessage.of(TakeOverConnection.STARTED));
             }
         } catch (IOException _) {
-            // It has ended already.
+            // The old process has ended already.
         }
         unlockDirectory();
         log.info(

@@ -54,12 +54,15 @@ import org.jspecify.annotations.Nullable;
  * <p>The new process must hold an exclusive {@code flock} of the data directory when it connects.
  *
  * <p>If the connection ends before {@code switch}, nothing has changed. If it ends after that and
- * before {@code started}, the old process starts its member again. Both ignore unknown fields.
+ * before {@code started}, the old process starts its member again. Both sides ignore unknown
+ * fields.
  *
  * <p>The calls block. They throw {@link EOFException} once the connection has ended, and {@link
- * SocketTimeoutException} after their limit. One thread at a time, but any may close it.
+ * SocketTimeoutException} after their limit. One thread at a time may use the connection, but any
+ * thread may close it.
  */
 final class TakeOverConnection implements AutoCloseable {
+    /** The version of this protocol. */
     static final String VERSION = "1";
 
     static final String HELLO = "hello";
@@ -81,7 +84,7 @@ final class TakeOverConnection implements AutoCloseable {
     private final PeerCredentials peer;
     private final Runnable afterClose;
 
-    /** Lines, descriptors, and at last {@link #END}. */
+    /** What has arrived: lines, descriptors, and {@link #END} once the connection is closed. */
     private final BlockingQueue<Object> received = new LinkedBlockingQueue<>();
 
     private Duration limit = Polling.FOR_EVER;
@@ -96,7 +99,7 @@ final class TakeOverConnection implements AutoCloseable {
     }
 
     static TakeOverConnection accepted(EpollDomainSocketChannel channel) throws IOException {
-        return new TakeOverConnection(channel, () -> {});
+        return new TakeOverConnection(channel, /* afterClose= */ () -> {});
     }
 
     /** Connects to the member of a data directory. Returns null if none listens. */
@@ -105,7 +108,7 @@ final class TakeOverConnection implements AutoCloseable {
             return null;
         }
         DomainSocketAddress address = addressFor(dataDir);
-        SocketLoops loops = SocketLoops.open(1);
+        SocketLoops loops = SocketLoops.open(/* loops= */ 1);
         ChannelFuture connected =
                 new Bootstrap()
                         .group(loops.group())
@@ -187,9 +190,13 @@ final class TakeOverConnection implements AutoCloseable {
         return TakeOverMessage.decode(next(String.class));
     }
 
-    /** Asks for the descriptors of so many sockets. The receiver must close them. */
+    /**
+     * Asks for the descriptors of {@code count} sockets, and passes each to {@code receiver}, which
+     * must close it.
+     */
     void receiveDescriptors(int count, IntConsumer receiver) throws IOException {
-        // Netty reads either bytes or descriptors, so the other side must wait for each change.
+        // Netty reads either bytes or descriptors, so the other side sends descriptors only after
+        // this request, and no more lines until the next one.
         channel.config().setReadMode(DomainSocketReadMode.FILE_DESCRIPTORS);
         send(TakeOverMessage.of(DESCRIPTORS));
         for (int i = 0; i < count; i++) {
@@ -210,6 +217,7 @@ final class TakeOverConnection implements AutoCloseable {
             throw silent();
         }
         if (!kind.isInstance(item)) {
+            // The item is END, or breaks the protocol. Leave an END for the next call.
             received.add(END);
             throw ended();
         }
@@ -224,7 +232,7 @@ final class TakeOverConnection implements AutoCloseable {
         return new EOFException("the other process has closed the connection");
     }
 
-    /** Also ends the call that waits. */
+    /** Closes the connection. A call that is waiting in another thread then throws. */
     @Override
     public void close() {
         if (channel.isOpen()) {

@@ -10,14 +10,17 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Consumer;
 
-/** Accepts the connections of those processes that may take over a member. */
+/**
+ * Listens for new processes that want to take over this member, and accepts only those whose user
+ * may do so.
+ */
 final class TakeOverListener {
     private TakeOverListener() {}
 
     /**
      * Begins to listen, until the result is closed.
      *
-     * @param onLink runs on an event loop
+     * @param onLink gets each accepted connection, on an event loop
      */
     static ListeningSocket open(
             Path dataDir, SocketLoops loops, Consumer<TakeOverConnection> onLink)
@@ -37,7 +40,7 @@ final class TakeOverListener {
             if (Preconditions.mayTakeOver(userOf(connection), owner, self)) {
                 onLink.accept(TakeOverConnection.accepted((EpollDomainSocketChannel) connection));
             } else {
-                // Without a thread or a line in the log, because any user can connect.
+                // Refuse it without using a thread or logging a line, because any user can connect.
                 var _ = connection.close();
             }
         });

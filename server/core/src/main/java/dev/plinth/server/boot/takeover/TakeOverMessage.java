@@ -26,6 +26,7 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
         return new TakeOverMessage(verb, fields);
     }
 
+    /** Creates the message in which the old process offers one of its listening sockets. */
     static TakeOverMessage offering(SharedSocket socket) {
         return of(
                 TakeOverConnection.SOCKET,
@@ -37,7 +38,7 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
                 socket.isOfKeyspace());
     }
 
-    /** The socket that this offers. Its descriptor follows later. */
+    /** The socket that this message offers. Its descriptor follows later. */
     SharedSocket socket() throws IOException {
         return new SharedSocket(
                 new SharedSocket.Address(text("host"), (int) number("port")),
@@ -45,6 +46,10 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
                 SharedSocket.NO_DESCRIPTOR);
     }
 
+    /**
+     * Creates the message in which the old process reports that it has closed its files. It may add
+     * how it has written the log, and where the log ends.
+     */
     static TakeOverMessage releasing(@Nullable WritePath path, @Nullable ClosedLog log) {
         List<Object> fields = new ArrayList<>();
         if (path != null) {
@@ -114,7 +119,10 @@ record TakeOverMessage(String verb, Map<String, String> fields) {
         return verb.equals(wanted);
     }
 
-    /** Fails unless this is the message that must come now. */
+    /**
+     * Throws unless this message has the verb {@code wanted}. For a refusal, the exception has the
+     * other side's reason.
+     */
     void require(String wanted) throws IOException {
         if (is(TakeOverConnection.REFUSED)) {
             throw new IOException(text("reason"));

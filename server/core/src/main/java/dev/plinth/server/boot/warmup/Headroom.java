@@ -7,7 +7,8 @@ import java.util.function.LongSupplier;
 
 /**
  * Ends a warm-up before the real member lacks heap or file descriptors. The member's limits give
- * nearly all of both to its clients, and do not count the scratch members. One thread.
+ * nearly all of both to its clients, and do not count the warm-up's temporary <em>scratch
+ * members</em>. One thread.
  */
 final class Headroom {
     /**
@@ -45,7 +46,7 @@ final class Headroom {
      * @throws IOException if not, so that the scratch members have to stop
      */
     void require() throws IOException {
-        // This includes garbage, which may be a third of a small heap.
+        // The used heap includes garbage, which may be a third of a small heap.
         if (heap.used().getAsLong() > heap.max() / 4 * 3) {
             throw new IOException("three quarters of the heap are in use");
         }

@@ -7,15 +7,16 @@ import java.util.function.LongSupplier;
 /**
  * Tells the warm-up whether there is spare CPU time. The machine must have an idle core, and this
  * process, with its clients and its compilers, must use at most half of the CPU time that it is
- * allowed. The detector keeps a credit, which grows at that rate and shrinks by the CPU time used.
+ * allowed. The detector keeps a credit of CPU time. It grows by half of the allowed CPU time, and
+ * shrinks by the CPU time used.
  *
- * <p>A low priority would not do. It does not keep a process from using up its quota, and a starved
- * thread delays each garbage collection, and so all requests. One thread.
+ * <p>A low priority for the warm-up would not be enough. It does not keep a process from using up
+ * its quota, and a starved thread delays each garbage collection, and so all requests. One thread.
  */
 final class IdleCpuDetector {
     /**
-     * The highest credit. More would allow a burst that exceeds a container's CPU quota. The kernel
-     * counts CPU time in steps of 10 ms.
+     * The highest credit. More would allow a burst that exceeds a container's CPU quota. This is
+     * two of the 10 ms steps in which the kernel counts CPU time.
      */
     static final long CREDIT_NANOS_MAX = 20_000_000;
 
@@ -35,7 +36,7 @@ final class IdleCpuDetector {
 
     /**
      * @param millicores the CPU time that the process may use, in thousandths of a core
-     * @param usedNanos its CPU time
+     * @param usedNanos the CPU time that the process has used so far
      */
     IdleCpuDetector(
             int millicores, Clock clock, LongSupplier usedNanos, BooleanSupplier hasIdleCore) {
@@ -51,6 +52,7 @@ final class IdleCpuDetector {
     boolean exists() {
         long now = clock.monotonicNanos();
         long used = usedNanos.getAsLong();
+        // Half of the CPU time that the process was allowed since the last call.
         long earned = (now - lastNanos) / 1000 * millicores / 2;
         creditNanos =
                 Math.clamp(

@@ -29,14 +29,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The network of the warm-up's scratch members: TCP connections whose two ends are both in this
- * process. They are real sockets, because the JVM would discard code that it has compiled for
- * another type of channel at the first real call.
+ * The network of the temporary <em>scratch members</em> that the warm-up calls: TCP connections
+ * whose two ends are both in this process. They are real sockets, because the JVM would discard
+ * code that it has compiled for another type of channel at the first real call.
  *
  * <p>Its port numbers only name the listeners, and are never bound. Each connection gets a
  * listening socket of its own on the loopback device, which exists until that connection has
- * arrived, and closes all others unread. So no other process can talk to a scratch member. Any
- * thread.
+ * arrived, and closes any other connection without reading it. So no other process can talk to a
+ * scratch member. Any thread.
  */
 public final class PrivateNetwork implements PeerDialer.Way {
     private static final SocketAddress ANY_PORT =
@@ -49,7 +49,7 @@ public final class PrivateNetwork implements PeerDialer.Way {
     private final Map<Integer, Port> ports = new ConcurrentHashMap<>();
 
     PrivateNetwork(SocketLoops sockets) {
-        this(sockets, _ -> {});
+        this(sockets, /* onListening= */ _ -> {});
     }
 
     /**
@@ -81,7 +81,11 @@ public final class PrivateNetwork implements PeerDialer.Way {
         return new Attempt(port, loop, setUp).start();
     }
 
-    /** Makes one connection, and is the first handler of its calling end. */
+    /**
+     * Makes one connection. It binds the calling end first, so that its address is known. Then it
+     * opens a listener that accepts only this address, and connects. Until then, it is the first
+     * handler of the calling end.
+     */
     private final class Attempt extends ChannelInboundHandlerAdapter {
         private final Port port;
         private final EventLoop loop;
@@ -134,6 +138,10 @@ public final class PrivateNetwork implements PeerDialer.Way {
                     });
         }
 
+        /**
+         * Runs {@code next} with the step's channel if the step succeeds, and otherwise fails the
+         * attempt.
+         */
         private void after(ChannelFuture step, Consumer<Channel> next) {
             step.addListener(_ -> {
                 if (step.isSuccess()) {
@@ -159,13 +167,18 @@ public final class PrivateNetwork implements PeerDialer.Way {
             result.tryFailure(cause);
         }
 
+        /**
+         * Passes the expected connection to the port and closes the listener. Closes any other
+         * connection.
+         */
         private final class Accepting extends ChannelInitializer<Channel> {
             @Override
             protected void initChannel(Channel connection) throws IOException {
                 SocketAddress remote = connection.remoteAddress();
                 if (remote != null && remote.equals(callerAddress)) {
                     var _ = connection.parent().close();
-                    // As for real clients, so that long responses fill the socket.
+                    // Limit the unsent bytes as for real clients, so that long responses fill the
+                    // socket.
                     if (sockets.isNative()) {
                         connection
                                 .config()

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class RunQueue implements AutoCloseable {
     /**
-     * The position of that number in a line such as {@code 0.52 0.58 0.59 2/1190 4711}, where two
-     * threads want a core.
+     * The index of the field with the number of those threads, in a line such as {@code 0.52 0.58
+     * 0.59 2/1190 4711}, where two threads want a core.
      */
     private static final int FIELD = 3;
 
@@ -33,7 +33,7 @@ final class RunQueue implements AutoCloseable {
      */
     static RunQueue open(Path root) {
         try {
-            // A list such as 0-3,8.
+            // The file lists the online cores, such as 0-3,8.
             String online = Files.readString(root.resolve("sys/devices/system/cpu/online"));
             int cores = 0;
             for (String range : online.strip().split(",", -1)) {
@@ -43,7 +43,7 @@ final class RunQueue implements AutoCloseable {
             return new RunQueue(
                     new RandomAccessFile(root.resolve("proc/loadavg").toFile(), "r"), cores);
         } catch (IOException | NumberFormatException _) {
-            return new RunQueue(null, 0);
+            return new RunQueue(/* load= */ null, /* cores= */ 0);
         }
     }
 
@@ -67,6 +67,7 @@ final class RunQueue implements AutoCloseable {
                 threads = 10 * threads + line[at] - '0';
             }
         }
+        // The number includes the calling thread.
         return threads <= cores;
     }
 

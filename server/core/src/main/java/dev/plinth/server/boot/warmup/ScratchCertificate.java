@@ -11,9 +11,9 @@ import java.security.spec.ECGenParameterSpec;
 import java.util.HexFormat;
 
 /**
- * Makes the TLS credentials of the warm-up's scratch members: a new key, and a certificate for
- * 127.0.0.1 that is its own CA. This writes the few fields itself, because the library behind
- * {@code SelfSigned} takes seconds to load, and stays in memory.
+ * Makes the TLS credentials of the temporary members that the warm-up calls: a new key, and a
+ * certificate for 127.0.0.1 that is its own CA. This class encodes the few fields itself, because
+ * the library behind {@code SelfSigned} takes seconds to load and then stays in memory.
  */
 final class ScratchCertificate {
     // Tags of DER.
@@ -32,10 +32,13 @@ final class ScratchCertificate {
     private static final int VERSION = 0xa0;
     private static final int EXTENSIONS = 0xa3;
 
+    // Object identifiers, encoded as in DER and written in hexadecimal.
     private static final String ECDSA_WITH_SHA256 = "2a8648ce3d040302";
     private static final String COMMON_NAME = "550403";
     private static final String ALTERNATIVE_NAMES = "551d11";
     private static final String BASIC_CONSTRAINTS = "551d13";
+
+    /** The DER element BOOLEAN TRUE. In the basic constraints, it marks a CA. */
     private static final String TRUE = "0101ff";
 
     private ScratchCertificate() {}
@@ -50,7 +53,7 @@ final class ScratchCertificate {
                 der(
                         SEQUENCE,
                         der(SET, der(SEQUENCE, id(COMMON_NAME), text(UTF8_STRING, "warm-up"))));
-        byte[] always =
+        byte[] validity =
                 der(
                         SEQUENCE,
                         text(UTC_TIME, "700101000000Z"),
@@ -63,17 +66,18 @@ final class ScratchCertificate {
         byte[] content =
                 der(
                         SEQUENCE,
-                        der(VERSION, der(INTEGER, new byte[] {2})),
-                        der(INTEGER, new byte[] {1}),
+                        der(VERSION, der(INTEGER, new byte[] {2})), // X.509 v3
+                        der(INTEGER, new byte[] {1}), // serial number
                         algorithm,
-                        name,
-                        always,
-                        name,
+                        name, // issuer
+                        validity,
+                        name, // subject
                         pair.getPublic().getEncoded(),
                         der(EXTENSIONS, extensions));
         Signature signer = Signature.getInstance("SHA256withECDSA");
         signer.initSign(pair.getPrivate());
         signer.update(content);
+        // A bit string begins with the number of unused bits.
         byte[] signature = der(BIT_STRING, new byte[] {0}, signer.sign());
         return PemKeys.text("CERTIFICATE", der(SEQUENCE, content, algorithm, signature))
                 + PemKeys.text("PRIVATE KEY", pair.getPrivate().getEncoded());
@@ -99,6 +103,7 @@ final class ScratchCertificate {
         }
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         out.write(tag);
+        // A length above 127 is preceded by 0x80 plus the number of its bytes.
         if (length > 0xff) {
             out.write(0x82);
             out.write(length >> 8);

@@ -27,10 +27,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The warm-up's gRPC client: a connection to a scratch member, with the frames that etcd's Go
- * client sends. It writes the HTTP/2 frames itself, because a whole gRPC client would give the JIT
- * compilers as much work as the server does. It ignores the server's flow-control windows, so the
- * caller may have at most 1 MiB of requests in flight. One thread.
+ * The warm-up's gRPC client: a connection to a scratch member (a temporary member in this process),
+ * with the frames that etcd's Go client sends. It writes the HTTP/2 frames itself, because a whole
+ * gRPC client would give the JIT compilers as much work as the server does. It ignores the server's
+ * flow-control windows, so the caller may have at most 1 MiB of requests in flight. One thread.
  */
 final class ScratchClient implements AutoCloseable {
     private static final int LIMIT_SECONDS = 30;
@@ -45,9 +45,13 @@ final class ScratchClient implements AutoCloseable {
     private final Channel channel;
     private final ScratchResponses responses;
 
-    /** Like Go's encoder, it uses Huffman coding for header texts of any length. */
+    /** Like Go's encoder, this one uses Huffman coding for header texts of any length. */
     private final Http2HeadersEncoder encoder =
-            new DefaultHttp2HeadersEncoder(Http2HeadersEncoder.NEVER_SENSITIVE, true, 64, 0);
+            new DefaultHttp2HeadersEncoder(
+                    Http2HeadersEncoder.NEVER_SENSITIVE,
+                    /* ignoreMaxHeaderListSize= */ true,
+                    /* dynamicTableArraySizeHint= */ 64,
+                    /* huffCodeThreshold= */ 0);
 
     private final Map<String, Http2Headers> headers = new HashMap<>();
     private @Nullable ByteBuf unsent;
@@ -102,7 +106,7 @@ final class ScratchClient implements AutoCloseable {
             MethodDescriptor<?, ?> method, MessageLite request, boolean hasDeadline)
             throws IOException {
         ScratchResponses.Response response = open(method, hasDeadline);
-        send(response.stream(), request, true);
+        send(response.stream(), request, /* isLast= */ true);
         return response;
     }
 
@@ -123,7 +127,9 @@ final class ScratchClient implements AutoCloseable {
         }
         ByteBuf out = out();
         int start = out.writerIndex();
-        ScratchResponses.frame(out, 0, Http2FrameTypes.HEADERS, Http2Flags.END_HEADERS, stream);
+        // The frame's length is filled in below, once the headers are encoded.
+        ScratchResponses.frame(
+                out, /* length= */ 0, Http2FrameTypes.HEADERS, Http2Flags.END_HEADERS, stream);
         try {
             encoder.encodeHeaders(stream, fields, out);
         } catch (Http2Exception e) {
@@ -134,7 +140,7 @@ final class ScratchClient implements AutoCloseable {
     }
 
     private static Http2Headers headers(String method) {
-        Http2Headers fields = new DefaultHttp2Headers(false);
+        Http2Headers fields = new DefaultHttp2Headers(/* validate= */ false);
         String[] texts = {
             ":method", "POST",
             ":scheme", "https",
@@ -152,6 +158,10 @@ final class ScratchClient implements AutoCloseable {
         return fields;
     }
 
+    /**
+     * Sends a request at the next {@link #flush}, in as many frames as it needs. Only the first
+     * frame has gRPC's prefix.
+     */
     void send(int stream, MessageLite request, boolean isLast) {
         byte[] message = request.toByteArray();
         ByteBuf out = out();
@@ -171,7 +181,8 @@ final class ScratchClient implements AutoCloseable {
 
     void cancel(int stream) {
         responses.forget(stream);
-        ScratchResponses.frame(out(), Integer.BYTES, Http2FrameTypes.RST_STREAM, 0, stream)
+        ScratchResponses.frame(
+                        out(), Integer.BYTES, Http2FrameTypes.RST_STREAM, /* flags= */ 0, stream)
                 .writeInt((int) Http2Error.CANCEL.code());
     }
 

@@ -51,8 +51,8 @@ final class ScratchCluster implements AutoCloseable {
     /**
      * The properties of a cluster that decide which code its members run.
      *
-     * @param certificate see {@link ScratchCertificate}; null without TLS
-     * @param flags for each member
+     * @param certificate a certificate and its key as PEM text; null without TLS
+     * @param flags further command-line flags that all members get
      */
     record Shape(
             int members,
@@ -61,7 +61,13 @@ final class ScratchCluster implements AutoCloseable {
             @Nullable String certificate,
             List<String> flags) {
         /** One member without TLS, which costs the least. */
-        static final Shape PLAIN = new Shape(1, false, false, null, List.of());
+        static final Shape PLAIN =
+                new Shape(
+                        /* members= */ 1,
+                        /* hasClientTls= */ false,
+                        /* hasPeerTls= */ false,
+                        /* certificate= */ null,
+                        /* flags= */ List.of());
 
         /** Returns the shape that runs the same code as the real member. */
         static Shape of(ServerConfig real, boolean isAlone) throws GeneralSecurityException {
@@ -93,7 +99,10 @@ final class ScratchCluster implements AutoCloseable {
     private static final int SEGMENT_BYTES = 4 << 20;
     private static final int BUFFER_BYTES = 256 << 10;
     private static final int DATABASE_BYTES = 1 << 20;
+
+    /** The prefix of the threads' names. */
     private static final String THREADS = "warm-up-";
+
     private static final int START_POLLS_MAX = 10_000;
     private static final Duration START_POLL = Duration.ofMillis(5);
 
@@ -113,9 +122,9 @@ final class ScratchCluster implements AutoCloseable {
                     new BackendOptions(
                             BackendOptions.DEFAULT.flushIntervalNanos(),
                             BackendOptions.DEFAULT.flushOperations(),
-                            BUFFER_BYTES,
+                            /* flushBytes= */ BUFFER_BYTES,
                             BackendOptions.DEFAULT.checkpointIntervalNanos(),
-                            BUFFER_BYTES));
+                            /* checkpointBytes= */ BUFFER_BYTES));
 
     private static final List<String> FLAGS =
             List.of(
@@ -124,19 +133,22 @@ final class ScratchCluster implements AutoCloseable {
                     "--snapshot-count=500",
                     "--snapshot-catchup-bytes=" + BUFFER_BYTES,
                     "--backend-batch-interval=20ms",
-                    // The first calls are slow, and describing them would only delay the next ones.
+                    // The first calls are slow, and logging them would only delay the next ones.
                     "--warning-apply-duration=1h",
                     "--warning-unary-request-duration=1h");
 
     private final Shape shape;
     private final Clock clock;
+
+    /** Discards all lines. */
     private final Log log =
             new Log(
                     new LogSink(
                             InstantSource.system(),
                             ZoneOffset.UTC,
                             new LogSink.Settings(LogLevel.FATAL, LogSink.Format.JSON, List.of())),
-                    "");
+                    /* name= */ "");
+
     private final RunningParts parts = new RunningParts(log);
 
     ScratchCluster(Shape shape, Clock clock) {
@@ -144,7 +156,10 @@ final class ScratchCluster implements AutoCloseable {
         this.clock = clock;
     }
 
-    /** Starts the members, and connects clients to them in turn. */
+    /**
+     * Starts the members, and connects this many clients, spread evenly over the members. Each step
+     * first waits for spare CPU time.
+     */
     List<ScratchClient> start(ScratchHost.Starter starter, int clients, WarmUpPacer pace)
             throws StartException, IOException, InterruptedException {
         MemoryDisk disk = new MemoryDisk();
@@ -171,7 +186,10 @@ final class ScratchCluster implements AutoCloseable {
         return connected;
     }
 
-    /** Returns a name under which the code for TLS can read the text, until the disk is closed. */
+    /**
+     * Writes the text to a file on the disk in memory. Returns a path under which the code for TLS
+     * can read it, until the disk is closed.
+     */
     private static Path store(MemoryDisk disk, String text) throws IOException {
         Path path = Path.of("/certificate.pem");
         try (DiskFile file = disk.open(path, Disk.OWNER_FILE, OpenFlag.WRITE, OpenFlag.CREATE);
@@ -184,14 +202,17 @@ final class ScratchCluster implements AutoCloseable {
 
     private ScratchHost host(Disk disk) {
         // With more than one loop, calls change threads as in a real member.
-        SocketLoops sockets = SocketLoops.open(2, false, ScratchCluster::renamed);
+        SocketLoops sockets =
+                SocketLoops.open(/* loops= */ 2, /* sharesPorts= */ false, ScratchCluster::renamed);
         parts.onClose("sockets", sockets);
-        ThreadPools pools = new ThreadPools(parts, 1, THREADS);
+        ThreadPools pools = new ThreadPools(parts, /* cores= */ 1, THREADS);
         CallThreads calls = pools.calls();
         // If a loop fails, calls get no response, which ends the warm-up.
         DedicatedThreads agents =
                 new DedicatedThreads(
-                        (_, _) -> {}, Runtime.getRuntime().availableProcessors(), THREADS);
+                        /* onFailure= */ (_, _) -> {},
+                        Runtime.getRuntime().availableProcessors(),
+                        THREADS);
         MemberThreads threads =
                 new MemberThreads(
                         pools.passwords(), pools.transfers(), () -> calls, agents, sockets.group());
@@ -237,6 +258,10 @@ final class ScratchCluster implements AutoCloseable {
         }
     }
 
+    /**
+     * The port in this URL, as in the peer URL, only names a listener of the {@link
+     * PrivateNetwork}. It is never bound.
+     */
     private String clientUrl(int member) {
         return url(shape.hasClientTls(), 1 + 2 * member);
     }
@@ -266,6 +291,7 @@ final class ScratchCluster implements AutoCloseable {
                     throw new StartException("a scratch member does not serve");
                 }
                 pace.awaitTurn();
+                // Elect the first member now, without waiting for the long election timeout.
                 members.getFirst().campaign().run();
                 Thread.sleep(START_POLL);
             }

@@ -16,7 +16,7 @@ import java.util.function.BooleanSupplier;
  * the real member.
  *
  * @param log discards all lines
- * @param parts stops the members
+ * @param parts collects the members' running parts, and stops them
  */
 public record ScratchHost(
         Disk disk,
@@ -35,7 +35,7 @@ public record ScratchHost(
     /**
      * A running member.
      *
-     * @param campaign starts an election, unless there is one or a leader
+     * @param campaign starts an election, unless one is under way or there is a leader
      */
     public record Started(BooleanSupplier servesClients, Runnable campaign) {}
 }

@@ -26,14 +26,15 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * The calls of a warm-up, which are mostly those of Kubernetes' API server.
+ * Makes the calls of a warm-up, whose purpose is to get the server's code compiled. They are mostly
+ * the calls of Kubernetes' API server.
  *
  * <p>The optimizing compiler leaves out each branch that it has not seen taken, and compiles the
  * method again when a call takes it. So every kind of call comes from the first round on, alone and
  * in bursts, and the rare ones at least once in a few hundred rounds. One thread.
  */
 final class ScratchLoad {
-    /** How many connections it needs. */
+    /** How many connections the load needs. */
     static final int CLIENTS = 3;
 
     private static final int KEYS = 600;
@@ -50,19 +51,31 @@ final class ScratchLoad {
 
     private static final ByteString POD = value(4096);
 
-    /** The largest one needs several frames and several records of TLS. */
+    /**
+     * The values that are written. The largest needs several HTTP/2 frames and several TLS records.
+     */
     private static final List<ByteString> VALUES =
             List.of(value(200), value(1000), POD, value(20_000));
 
-    /** A call on its way. If it changes a key, {@code key} is its number, and otherwise -1. */
+    /**
+     * A call that waits for its response. {@code key} is the index of the key that it changes, or
+     * -1.
+     */
     private record Sent(Response response, int key, boolean deletes) {}
 
     private final List<ScratchClient> clients;
     private final RandomGenerator random;
     private final ByteString[] keys = new ByteString[KEYS];
+
+    /** The mod revision of each key; 0 if the key does not exist. */
     private final long[] revisions = new long[KEYS];
+
+    /** The lease of each key; 0 for none. */
     private final long[] leases = new long[KEYS];
+
+    /** The stream ID of each client's watch. */
     private final int[] watches = new int[CLIENTS];
+
     private final List<Sent> sent = new ArrayList<>();
     private long revision = 1;
     private long compacted;
@@ -75,6 +88,7 @@ final class ScratchLoad {
         this.clients = clients;
         this.random = random;
         for (int key = 0; key < KEYS; key++) {
+            // The name has seven digits, and its last digit chooses one of ten namespaces.
             String name = Integer.toString(1_000_000 + key);
             keys[key] =
                     ByteString.copyFromUtf8(
@@ -101,13 +115,14 @@ final class ScratchLoad {
     void round() throws IOException, InterruptedException {
         if (rounds == 0) {
             for (int client = 0; client < CLIENTS; client++) {
-                watches[client] = watch(clients.get(client), client, 0);
+                watches[client] = watch(clients.get(client), client, /* start= */ 0);
             }
         }
         if (rounds % 32 == 0) {
             rareCall(rounds / 32);
         }
         rounds++;
+        // Most rounds make one call, some make a few, and one in a hundred is a burst.
         int chance = random.nextInt(100);
         int calls = chance < 60 ? 1 : chance < 90 ? 2 + chance % 3 : chance < 99 ? 10 : BURST_MAX;
         boolean onlyWrites = random.nextBoolean();
@@ -143,8 +158,8 @@ final class ScratchLoad {
     }
 
     private ByteString anyValue() {
-        int size = random.nextInt(100);
-        return VALUES.get(size < 55 ? 0 : size < 85 ? 1 : size < 99 ? 2 : 3);
+        int chance = random.nextInt(100);
+        return VALUES.get(chance < 55 ? 0 : chance < 85 ? 1 : chance < 99 ? 2 : 3);
     }
 
     private void write(ScratchClient client, ByteString value) throws IOException {
@@ -152,6 +167,8 @@ final class ScratchLoad {
         nextKey = (nextKey + 1 + random.nextInt(KEYS / BURST_MAX - 1)) % KEYS;
         int key = nextKey;
         writtenBytes += value.size() + ENTRY_BYTES;
+        // Kinds 24 to 31 are plain puts. The others are transactions that compare the mod revision:
+        // 0 deletes, 1 fails its comparison, 2 puts with the lease, and the rest put without one.
         int kind = random.nextInt(32);
         PutRequest.Builder put = PutRequest.newBuilder().setKey(keys[key]).setValue(value);
         RequestOp.Builder change = RequestOp.newBuilder();
@@ -162,7 +179,11 @@ final class ScratchLoad {
             put.setLease(leases[key]);
         }
         if (kind >= 24) {
-            sent.add(new Sent(call(client, KVGrpc.getPutMethod(), put.build()), key, false));
+            sent.add(
+                    new Sent(
+                            call(client, KVGrpc.getPutMethod(), put.build()),
+                            key,
+                            /* deletes= */ false));
             return;
         }
         if (deletes) {
@@ -203,12 +224,16 @@ final class ScratchLoad {
         expect(call(client, KVGrpc.getRangeMethod(), range.build()));
     }
 
+    /**
+     * Makes one of four rare calls, chosen by {@code number}: a new lease, a new watch, a progress
+     * request or a compaction.
+     */
     private void rareCall(int number) throws IOException, InterruptedException {
         ScratchClient client = anyClient();
         switch (number % 4) {
             case 0 -> replaceLease(client);
             case 1 -> {
-                // A watch that has to catch up, as after a list.
+                // Replace the watch by one that has to catch up, as after a list.
                 long start = Math.max(compacted + 1, revision - KEPT_REVISIONS / 4);
                 int index = clients.indexOf(client);
                 client.cancel(watches[index]);
@@ -219,7 +244,7 @@ final class ScratchLoad {
                         WatchRequest.newBuilder()
                                 .setProgressRequest(WatchProgressRequest.getDefaultInstance())
                                 .build();
-                client.send(watches[clients.indexOf(client)], progress, false);
+                client.send(watches[clients.indexOf(client)], progress, /* isLast= */ false);
             }
             default -> {
                 if (revision - KEPT_REVISIONS > compacted) {
@@ -262,21 +287,22 @@ final class ScratchLoad {
                         .setRangeEnd(END)
                         .setStartRevision(start)
                         .setPrevKv(!isNarrow);
-        Response created = client.open(WatchGrpc.getWatchMethod(), false);
+        Response created = client.open(WatchGrpc.getWatchMethod(), /* hasDeadline= */ false);
         client.send(
                 created.stream(),
                 WatchRequest.newBuilder().setCreateRequest(create).build(),
-                false);
+                /* isLast= */ false);
         expect(created);
         return created.stream();
     }
 
     private Response call(ScratchClient client, MethodDescriptor<?, ?> method, MessageLite request)
             throws IOException {
-        return client.call(method, request, random.nextBoolean());
+        return client.call(method, request, /* hasDeadline= */ random.nextBoolean());
     }
 
+    /** Makes {@link #awaitResponses} wait for this response, without recording a key's revision. */
     private void expect(Response response) {
-        sent.add(new Sent(response, -1, false));
+        sent.add(new Sent(response, /* key= */ -1, /* deletes= */ false));
     }
 }

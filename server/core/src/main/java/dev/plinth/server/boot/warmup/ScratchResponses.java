@@ -16,9 +16,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the HTTP/2 frames that one of the warm-up's scratch members sends to a {@link
- * ScratchClient}. It skips all but the beginning of each frame, and sends window updates and pings
- * as etcd's Go client does.
+ * Reads the HTTP/2 frames that a scratch member (a temporary member of the warm-up) sends to a
+ * {@link ScratchClient}. It skips all but the beginning of each frame, and sends window updates and
+ * pings as etcd's Go client does.
  */
 final class ScratchResponses extends ChannelInboundHandlerAdapter {
     private static final int LIMIT_SECONDS = 30;
@@ -36,11 +36,12 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
     private static final int KEPT_BYTES = 64;
 
     /**
-     * Where the fields of etcd's response header begin: after the frame's header, gRPC's prefix,
-     * and the tag and the length of the response's header.
+     * Where the fields of etcd's response header begin: after the frame's header, gRPC's prefix (5
+     * bytes), and the tag and the length of the response's header (1 byte each).
      */
     private static final int FIRST_FIELD = HEADER_BYTES + 7;
 
+    /** Protobuf's tag for field 3 as a varint, which is the revision in the response header. */
     private static final int REVISION_TAG = 3 << 3;
 
     /** The payload of the ping with which gRPC for Go estimates the bandwidth. */
@@ -52,6 +53,8 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
         private final MethodDescriptor<?, ?> method;
         private final CountDownLatch arrived = new CountDownLatch(1);
         private volatile long revision = -1;
+
+        /** The bytes received on this stream since its last window update. */
         private int unreturnedBytes;
 
         private Response(int stream, MethodDescriptor<?, ?> method) {
@@ -63,7 +66,7 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
             return stream;
         }
 
-        /** Waits for it, and returns the revision in its header. */
+        /** Waits for the response, and returns the revision in its header. */
         long await() throws IOException, InterruptedException {
             if (!arrived.await(LIMIT_SECONDS, TimeUnit.SECONDS) || revision < 0) {
                 throw new IOException("a call of " + method.getFullMethodName() + " has failed");
@@ -77,13 +80,23 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
     private volatile boolean isClosed;
     private volatile @Nullable Throwable failure;
 
-    // The rest belongs to the event loop.
+    // Only the event loop uses the remaining fields.
+
+    /** The first bytes of the current frame. */
     private final byte[] kept = new byte[KEPT_BYTES];
+
     private final ByteBuffer fields = ByteBuffer.wrap(kept);
+
+    /** How many bytes of the current frame have arrived. */
     private int position;
+
+    /** The size of the current frame; only that of a header until the header has arrived. */
     private int frameBytes = HEADER_BYTES;
+
+    /** The bytes received on the connection since its last window update. */
     private int unreturnedBytes;
-    private boolean awaitsPing;
+
+    private boolean awaitsPingAck;
     private @Nullable ByteBuf replies;
 
     /** Writes the header of a frame. */
@@ -93,15 +106,21 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
 
     /** Writes the first frames of a connection. */
     static void openWindows(ByteBuf out) {
-        frame(out, Http2CodecUtil.SETTING_ENTRY_LENGTH, Http2FrameTypes.SETTINGS, 0, 0)
+        frame(
+                        out,
+                        Http2CodecUtil.SETTING_ENTRY_LENGTH,
+                        Http2FrameTypes.SETTINGS,
+                        /* flags= */ 0,
+                        /* stream= */ 0)
                 .writeShort(Http2CodecUtil.SETTINGS_INITIAL_WINDOW_SIZE)
                 .writeInt(STREAM_WINDOW_BYTES);
-        widen(out, 0, CONNECTION_WINDOW_BYTES);
+        widen(out, /* stream= */ 0, CONNECTION_WINDOW_BYTES);
     }
 
     /** Writes a window update for a stream, or for the connection if the stream is 0. */
     private static void widen(ByteBuf out, int stream, int bytes) {
-        frame(out, Integer.BYTES, Http2FrameTypes.WINDOW_UPDATE, 0, stream).writeInt(bytes);
+        frame(out, Integer.BYTES, Http2FrameTypes.WINDOW_UPDATE, /* flags= */ 0, stream)
+                .writeInt(bytes);
     }
 
     /** Waits for the server's settings, which follow the handshake of TLS. */
@@ -137,6 +156,7 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
                     in.skipBytes(bytes);
                 }
                 position += bytes;
+                // A frame's header has the length (3 bytes), type (1), flags (1) and stream (4).
                 if (position == HEADER_BYTES) {
                     frameBytes += fields.getInt(0) >>> Byte.SIZE;
                 }
@@ -162,24 +182,29 @@ final class ScratchResponses extends ChannelInboundHandlerAdapter {
                 ended.arrived.countDown();
             }
         } else if (type == Http2FrameTypes.PING && isAck) {
-            awaitsPing = false;
+            awaitsPingAck = false;
         } else if (type == Http2FrameTypes.PING) {
-            frame(replies(ctx), Long.BYTES, type, Http2Flags.ACK, 0)
+            frame(replies(ctx), Long.BYTES, type, Http2Flags.ACK, /* stream= */ 0)
                     .writeLong(fields.getLong(HEADER_BYTES));
         } else if (type == Http2FrameTypes.SETTINGS && !isAck) {
             greeted.countDown();
-            frame(replies(ctx), 0, type, Http2Flags.ACK, 0);
+            frame(replies(ctx), /* length= */ 0, type, Http2Flags.ACK, /* stream= */ 0);
         }
     }
 
     private void data(ChannelHandlerContext ctx, int stream, int bytes) {
         unreturnedBytes += bytes;
-        if (bytes > 0 && (!awaitsPing || unreturnedBytes >= CONNECTION_WINDOW_BYTES / 4)) {
-            widen(replies(ctx), 0, unreturnedBytes);
+        if (bytes > 0 && (!awaitsPingAck || unreturnedBytes >= CONNECTION_WINDOW_BYTES / 4)) {
+            widen(replies(ctx), /* stream= */ 0, unreturnedBytes);
             unreturnedBytes = 0;
-            if (!awaitsPing) {
-                awaitsPing = true;
-                frame(replies(ctx), Long.BYTES, Http2FrameTypes.PING, 0, 0)
+            if (!awaitsPingAck) {
+                awaitsPingAck = true;
+                frame(
+                                replies(ctx),
+                                Long.BYTES,
+                                Http2FrameTypes.PING,
+                                /* flags= */ 0,
+                                /* stream= */ 0)
                         .writeLong(BANDWIDTH_PING);
             }
         }

@@ -15,12 +15,21 @@ import java.time.Duration;
 import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 
-/** The work of a {@link WarmUp}: runs a {@link ScratchLoad} against scratch clusters. */
+/**
+ * Does the work of a {@link WarmUp}: runs a {@link ScratchLoad} against scratch clusters, which are
+ * temporary clusters in this process with their files in memory.
+ */
 final class ScratchWork implements WarmUp.Work {
-    /** The virtual machine decides whether to compile a method after 256 calls. */
+    /**
+     * The rounds of {@link #firstCalls}; each makes one call or more. The virtual machine decides
+     * whether to compile a method after 256 calls.
+     */
     private static final int FIRST_ROUNDS = 200;
 
-    /** The optimizing compiler takes a method after up to 5,000 calls. */
+    /**
+     * The rounds of {@link #allCalls}. The optimizing compiler takes a method after up to 5,000
+     * calls.
+     */
     private static final int ROUNDS = 6000;
 
     private static final Duration PAUSE = Duration.ofMillis(2);
@@ -70,9 +79,10 @@ final class ScratchWork implements WarmUp.Work {
                     };
             pace.awaitTurn();
             if (!hasMember) {
-                // Lowering the compilers' priority cannot be undone, so it happens only once a core
-                // was idle. On a machine that never has an idle core, the member starts cold, and
-                // needs its compilers.
+                // Before a take-over, no request waits for the compilers, so lower their priority.
+                // That cannot be undone, so it happens only after awaitTurn has found an idle core.
+                // On a machine that never has an idle core, the member starts without a warm-up,
+                // and needs its compilers.
                 ThreadScheduling.settleCompilers(log);
             }
             run(ScratchCluster.Shape.of(real, isAlone), ROUNDS, pace);
@@ -85,6 +95,7 @@ final class ScratchWork implements WarmUp.Work {
         }
     }
 
+    /** Ends the calls with an exception if they are no longer wanted. */
     private static void require(BooleanSupplier isWanted) throws InterruptedException {
         if (!isWanted.getAsBoolean()) {
             throw new InterruptedException();
@@ -97,7 +108,7 @@ final class ScratchWork implements WarmUp.Work {
      */
     private void run(ScratchCluster.Shape shape, int rounds, WarmUpPacer pace)
             throws StartException, IOException, InterruptedException {
-        SplittableRandom random = new SplittableRandom(0);
+        SplittableRandom random = new SplittableRandom(/* seed= */ 0);
         for (int round = 0; round < rounds; ) {
             try (ScratchCluster cluster = new ScratchCluster(shape, clock)) {
                 ScratchLoad load =

@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  * <ol>
  *   <li>The <em>first calls</em> initialize the classes of a request, and bring their methods to
  *       the quick compiler. They run while the member opens its files, if a core would be idle.
- *   <li><em>All calls</em> bring them to the optimizing compiler. They begin once the member runs,
- *       and use only the spare CPU time that {@link IdleCpuDetector} finds.
+ *   <li>The step <em>all calls</em> brings these methods to the optimizing compiler. It begins once
+ *       the member runs, and uses only the spare CPU time that {@link IdleCpuDetector} finds.
  * </ol>
  */
 public final class WarmUp {
@@ -48,6 +48,7 @@ public final class WarmUp {
      */
     private static final int MILLICORES_MIN = 2000;
 
+    /** How long the exit of the process waits for the calls to end. */
     private static final Duration STOP_MAX = Duration.ofMillis(200);
 
     private interface Calls {
@@ -55,9 +56,13 @@ public final class WarmUp {
     }
 
     /**
+     * The time limits of the two steps.
+     *
      * @param firstCallsMax how long the first calls may delay a member that could serve clients
-     * @param pause leaves the first moments to the clients that have waited for the member
-     * @param allCallsMax after this, real calls have done the work, or there is no time for it
+     * @param pause the delay before the step all calls, which leaves the first moments to the
+     *     clients that have waited for the member
+     * @param allCallsMax the limit for that step, including the pause. By then, real calls have
+     *     done the work, or there is no spare CPU time for it
      */
     record Times(Duration firstCallsMax, Duration pause, Duration allCallsMax) {
         static final Times USUAL =
@@ -72,7 +77,10 @@ public final class WarmUp {
         void firstCalls(BooleanSupplier isWanted)
                 throws StartException, IOException, InterruptedException;
 
-        /** With {@code hasMember}, the real member runs in this process already. */
+        /**
+         * Makes the calls of the second step. {@code isAlone} says whether the real member is the
+         * only voter, and {@code hasMember} whether it runs in this process already.
+         */
         void allCalls(boolean isAlone, boolean hasMember, BooleanSupplier isWanted)
                 throws StartException, IOException, GeneralSecurityException, InterruptedException;
     }
@@ -85,15 +93,18 @@ public final class WarmUp {
     record Plan(boolean hasFirstCalls, boolean hasAllCalls, boolean seemsAlone) {
         static Plan of(ServerConfig config, @Nullable Integer millicores, boolean isRestart) {
             if (!config.warmsUp() || millicores == null) {
-                return new Plan(false, false, true);
+                return new Plan(
+                        /* hasFirstCalls= */ false,
+                        /* hasAllCalls= */ false,
+                        /* seemsAlone= */ true);
             }
             // A restart keeps two cores busy, with reading the files and compiling the code for
             // that, and clients are waiting for its end.
             int cores = Runtime.getRuntime().availableProcessors();
             return new Plan(
-                    cores >= (isRestart ? 4 : 2),
-                    millicores >= MILLICORES_MIN,
-                    !config.cluster().isExisting()
+                    /* hasFirstCalls= */ cores >= (isRestart ? 4 : 2),
+                    /* hasAllCalls= */ millicores >= MILLICORES_MIN,
+                    /* seemsAlone= */ !config.cluster().isExisting()
                             && config.cluster().initial().urlsByName().size() == 1);
         }
     }
@@ -145,7 +156,10 @@ public final class WarmUp {
         }
     }
 
-    /** Call this before the member opens its files. */
+    /**
+     * Starts the first calls in the background, if they are needed. Call this before the member
+     * opens its files.
+     */
     public void memberStarts() {
         if (plan.hasFirstCalls() && !haveAllCallsBegun.get()) {
             firstCalls = start(() -> work.firstCalls(() -> wantsFirstCalls && !isProcessEnding));
@@ -156,13 +170,16 @@ public final class WarmUp {
     public void beforeServing() {
         Future<?> running = firstCalls;
         if (running != null) {
-            String outcome = outcome(running, times.firstCallsMax());
+            String outcome = awaitOutcome(running, times.firstCallsMax());
             wantsFirstCalls = false;
             log.debug("ended the first calls of the warm-up", "outcome", outcome);
         }
     }
 
-    /** Call this when the member's loops run. The process is warm within two minutes. */
+    /**
+     * Starts the second step in the background, if it is needed. Call this when the member's loops
+     * run. The process is warm within two minutes.
+     */
     public void memberRuns(boolean isAlone) {
         if (beginsAllCalls()) {
             try {
@@ -174,6 +191,7 @@ public final class WarmUp {
         }
     }
 
+    /** Returns true to the one caller that must run the second step, if the plan has that step. */
     private boolean beginsAllCalls() {
         return plan.hasAllCalls() && haveAllCallsBegun.compareAndSet(false, true);
     }
@@ -195,7 +213,7 @@ public final class WarmUp {
         long begin = clock.monotonicNanos();
         BooleanSupplier isWanted = () -> !warmUpState.isWarm() && !isProcessEnding;
         Future<?> running = start(() -> work.allCalls(isAlone, hasMember, isWanted));
-        String outcome = outcome(running, limit);
+        String outcome = awaitOutcome(running, limit);
         String took = GoDuration.format(clock.monotonicNanos() - begin);
         log.info("ended the warm-up", "outcome", outcome, "took", took);
         warmUpState.markWarm();
@@ -203,8 +221,8 @@ public final class WarmUp {
 
     /**
      * Makes calls on a new thread. The result never completes if the process is ending, so nobody
-     * acts as if it were warm. The threads of scratch members inherit that thread's long time
-     * slice, so requests interrupt them.
+     * acts as if it were warm. The new thread asks Linux for a long time slice, and the temporary
+     * members' threads inherit it, so real requests interrupt them.
      */
     private Future<?> start(Calls calls) {
         CompletableFuture<Void> result = new CompletableFuture<>();
@@ -245,7 +263,11 @@ public final class WarmUp {
         }
     }
 
-    private static String outcome(Future<?> calls, Duration limit) {
+    /**
+     * Waits for the calls, at most for {@code limit}, and describes for the log how they have
+     * ended.
+     */
+    private static String awaitOutcome(Future<?> calls, Duration limit) {
         try {
             var _ = calls.get(limit.toNanos(), TimeUnit.NANOSECONDS);
             return "complete";

@@ -5,7 +5,8 @@ package dev.plinth.server.clients.activity;
  * which key it watches.
  *
  * @param user empty without authentication
- * @param key its key, or the start of its range; do not change it
+ * @param key the watched key, or the start of its range; do not change it
  */
-@SuppressWarnings("ArrayRecordComponent") // shared with the hub, and never compared
+@SuppressWarnings(
+        "ArrayRecordComponent") // the array is shared with the watch hub, and never compared
 public record ActiveWatcher(Origin origin, String user, byte[] key) {}

@@ -6,9 +6,9 @@ package dev.plinth.server.clients.activity;
  * never block.
  */
 public interface CallObserver {
-    /** A call has its result. */
+    /** Called when a client's call has its result. */
     void ended(EndedCall call);
 
-    /** Events of this size are on their way to a watcher. */
+    /** Called when events with this many bytes are sent to a watcher. */
     default void sent(ActiveWatcher watcher, long bytes) {}
 }

@@ -50,7 +50,10 @@ public final class CallObservers {
         observers = observers.stream().filter(other -> !other.equals(observer)).toList();
     }
 
-    /** Reports a call. An observer's failure is logged, because this may be the apply loop. */
+    /**
+     * Reports a call. An observer's exception is only logged, because the caller may be the apply
+     * loop, which must not fail.
+     */
     public void ended(EndedCall call) {
         List<CallObserver> now = observers;
         for (int i = 0; i < now.size(); i++) {
@@ -62,6 +65,7 @@ public final class CallObservers {
         }
     }
 
+    /** Reports that events with this many bytes are sent to a watcher. */
     public void sent(ActiveWatcher watcher, long bytes) {
         List<CallObserver> now = observers;
         for (int i = 0; i < now.size(); i++) {

@@ -7,16 +7,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Describes a finished call to the {@link CallObserver}s. On a stream, each request to watch or to
- * renew a lease counts as a call. Creating this costs nothing but the object; the methods do the
- * work.
+ * renew a lease counts as a call. Creating this record only allocates it. A request is decoded only
+ * if an observer asks for it.
  *
  * @param call the call, or its stream
- * @param origin where it comes from
- * @param identified the user, if the call has got as far as finding it out
+ * @param origin the client's address and certificate
+ * @param identified the user's name; null if the call ended before its user was identified
  * @param asked the request, as a message or a {@link KeptRequest}; null if no valid request has
  *     arrived
  * @param startNanos when the call arrived, in monotonic time
- * @param waitedNanos how long after that it got its turn; 0 if it was never held back
+ * @param waitedNanos how long after that the scheduler let it run; 0 if it was never held back
  * @param result how it ended
  */
 public record EndedCall(
@@ -27,7 +27,7 @@ public record EndedCall(
         long startNanos,
         long waitedNanos,
         Result result) {
-    /** A call that was never held back. */
+    /** Describes a call that was never held back. */
     public EndedCall(
             Call call,
             Origin origin,
@@ -35,7 +35,7 @@ public record EndedCall(
             @Nullable Object asked,
             long startNanos,
             Result result) {
-        this(call, origin, identified, asked, startNanos, 0, result);
+        this(call, origin, identified, asked, startNanos, /* waitedNanos= */ 0, result);
     }
 
     /**
@@ -48,7 +48,7 @@ public record EndedCall(
     public record Result(Status status, long revision, long bytes, @Nullable MessageLite response) {
         /** A result without a response. */
         public static Result of(Status status) {
-            return new Result(status, 0, 0, null);
+            return new Result(status, /* revision= */ 0, /* bytes= */ 0, /* response= */ null);
         }
     }
 
@@ -57,7 +57,10 @@ public record EndedCall(
         return call.method().getFullMethodName();
     }
 
-    /** The request, with values and secrets; null if no valid one has arrived. */
+    /**
+     * The request, including its values and secrets such as passwords; null if no valid one has
+     * arrived.
+     */
     public @Nullable MessageLite request() {
         return asked instanceof KeptRequest kept ? kept.message() : (MessageLite) asked;
     }

@@ -7,8 +7,9 @@ import com.google.protobuf.MessageLite;
  * known without decoding it.
  */
 public interface KeptRequest {
-    /** The request. This may decode it. */
+    /** Returns the request, and decodes it if necessary. */
     MessageLite message();
 
+    /** The size of the encoded request. */
     int bytes();
 }

@@ -18,7 +18,7 @@ public record Origin(String host, int port, String certificate) {
         return remote instanceof InetSocketAddress inet
                 ? new Origin(
                         NetUtil.toAddressString(inet.getAddress()), inet.getPort(), certificate)
-                : new Origin("unix", 0, certificate);
+                : new Origin("unix", /* port= */ 0, certificate);
     }
 
     public String address() {

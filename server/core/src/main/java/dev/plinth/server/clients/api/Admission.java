@@ -17,11 +17,13 @@ import java.util.concurrent.RejectedExecutionException;
  * the error.
  *
  * <p>A step is either one of the {@link AdmissionChecks}, which throw to refuse the call, or one of
- * the {@link AdmissionWaits}, which return false and see to it that {@link #proceed} runs again.
- * The steps begin on the call's event loop. After a wait, they may go on on another thread.
+ * the {@link AdmissionWaits}, which return false and make {@link #proceed} run again when the wait
+ * is over. The steps begin on the call's event loop. After a wait, they may continue on another
+ * thread, often one of the <em>read pool</em>, which does the work that is too long for an event
+ * loop.
  */
 final class Admission {
-    /** The steps, in their order. Each one lets the calls pass that it does not concern. */
+    /** The steps, in their order. A call passes at once each step that does not concern it. */
     enum Step {
         /** The checks at the start of every call. */
         PRECONDITIONS,
@@ -41,22 +43,27 @@ final class Admission {
         /** A linearizable read waits for all that was committed before it. */
         READ_BARRIER,
         /**
-         * The scheduler has given the call its turn. A call that waits for its client or for memory
+         * The scheduler, which shares the member fairly between clients, has given the call its
+         * <em>turn</em>: the permission to run. A call that waits for its client or for memory
          * gives the turn up, and returns to this step afterwards.
          */
         TURN,
         /** Work on ranges of keys moves from the event loop to the read pool. */
         POOL,
-        /** The client has taken most of its earlier responses. */
+        /** The client has read most of its earlier responses. */
         UNREAD_RESPONSES,
         /**
-         * A write has the memory for its response, and for the values that it keeps. A read gets
-         * that once it knows the size.
+         * A write has reserved the memory for its response, and for the stored values that its puts
+         * with {@code ignore_value} write again. A read reserves its memory later, once it knows
+         * the size.
          */
         RESPONSE_MEMORY,
         /** The user is known. */
         USER,
-        /** Old members would execute a transaction in the same way; see {@link OldMemberCheck}. */
+        /**
+         * Members of etcd before 3.7 would execute a transaction in the same way as this one; see
+         * {@link OldMemberCheck}.
+         */
         OLD_MEMBERS,
         /** A write fits into the quotas of its key prefixes. */
         QUOTAS
@@ -178,12 +185,14 @@ final class Admission {
         }
     }
 
+    /** Turns the request into a log entry, charges that to the memory budget, and proposes it. */
     private void propose(KvCall call) throws RefusedException {
         call.finishEntry(member.nextRequestId());
         proposer.charge(call.entry(), call.entryLength());
         call.proposing();
         call.permit().beginProposal(/* requestBytes= */ 0, /* takesTurn= */ true);
         member.propose(call);
+        // The request has become the entry, which is charged above, so release its own charge.
         call.permit().releaseRequest();
     }
 

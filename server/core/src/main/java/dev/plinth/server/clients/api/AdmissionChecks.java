@@ -49,13 +49,18 @@ final class AdmissionChecks {
     }
 
     void preconditions(KvCall call) throws RefusedException {
-        boolean isLocal =
+        boolean isSerializableRange =
                 call.isRead()
                         && call.message() instanceof RangeRequest range
                         && range.getSerializable();
-        guard.check(/* allowedOnLearner= */ isLocal, call.call().headers());
+        guard.check(/* allowedOnLearner= */ isSerializableRange, call.call().headers());
     }
 
+    /**
+     * Refuses a write if the database's quota, the store's policy, or the memory for the key index
+     * and the leases has no room for it. A write on the <em>fast path</em> is not decoded, so this
+     * reads its summary from {@link FastPathWrite}.
+     */
     void space(KvCall call) throws RefusedException {
         if (call.isFastPath()) {
             space.check(FastPathWrite.chargeBytes(call.summary()));
@@ -76,6 +81,7 @@ final class AdmissionChecks {
         }
     }
 
+    /** Refuses an invalid request. Also sets {@code call.hasManyOperations} for a transaction. */
     void validity(KvCall call) throws RefusedException {
         if (call.isFastPath()) {
             // FastPathWrite has accepted it, so it is valid.
@@ -96,7 +102,7 @@ final class AdmissionChecks {
 
     /**
      * Checks the permissions of a transaction with very many operations, to save the work on one
-     * that will be refused. The check that decides for a write comes when it is applied.
+     * that will be refused. A write's permissions are finally decided when it is applied.
      */
     void earlyPermissions(KvCall call) throws RefusedException {
         if (call.hasManyOperations) {
@@ -104,12 +110,17 @@ final class AdmissionChecks {
         }
     }
 
+    /** Refuses a transaction that writes the same key twice. */
     void overlap(KvCall call) throws RefusedException {
         if (!call.isFastPath() && call.message() instanceof TxnRequest txn) {
             validator.checkOverlap(txn);
         }
     }
 
+    /**
+     * Refuses a transaction that would fail here, but whose writes a member of etcd before 3.7
+     * would execute.
+     */
     void oldMembers(KvCall call) throws RefusedException {
         if (!call.isRead() && oldMembers.appliesTo(call)) {
             oldMembers.check((TxnRequest) call.message(), call.caller, call);
@@ -124,21 +135,26 @@ final class AdmissionChecks {
         if (call.isRead() || store.quotas().isEmpty()) {
             return;
         }
-        // The view and the usage counts must belong to the same revision.
-        long counted = store.quotas().settledRevision();
+        // The view and the usage counts must belong to the same revision. If they do not, skip this
+        // early check.
+        long countedRevision = store.quotas().settledRevision();
         try (ReadView view = store.read()) {
-            if (view.revision() == counted && call.message() instanceof PutRequest put) {
+            if (view.revision() == countedRevision && call.message() instanceof PutRequest put) {
                 rights.check(put, call.caller);
                 namespaces.check(put, view);
-            } else if (view.revision() == counted && call.message() instanceof TxnRequest txn) {
+            } else if (view.revision() == countedRevision
+                    && call.message() instanceof TxnRequest txn) {
                 rights.check(txn, call.caller);
                 namespaces.check(txn, view, call);
             }
         } catch (RefusedException refusal) {
-            if (store.quotas().settledRevision() != counted) {
+            if (store.quotas().settledRevision() != countedRevision) {
+                // The counts have changed meanwhile, so the refusal may be wrong.
                 return;
             }
             if (call.isCaughtUp && refusal.error() == EtcdError.NAMESPACE_QUOTA_EXCEEDED) {
+                // Count the refusal for the metric only now. After the first one, Admission lets
+                // the member catch up, and repeats this check.
                 store.quotas().refused();
             }
             throw refusal;

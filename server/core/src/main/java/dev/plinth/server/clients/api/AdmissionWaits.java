@@ -29,8 +29,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The steps of {@link Admission} in which a call may wait. Each returns true if the call may go on
- * now. Otherwise, the call is resumed later, or refused because its wait would be too long. What it
- * acquires belongs to its {@link Permit}. Any thread.
+ * now. Otherwise, the call is resumed later, or refused because its wait would be too long. What
+ * the call acquires belongs to its {@link Permit}, which releases it when the call ends. Any
+ * thread.
+ *
+ * <p>A call's <em>turn</em> is its permission to run, which the scheduler gives fairly to each
+ * <em>flow</em>: a keyspace, a user or a connection. A <em>pair</em> is a stored key with its
+ * value.
  */
 final class AdmissionWaits {
     /** Requests that wait for a rate limit may together hold an eighth of the memory budget. */
@@ -46,8 +51,8 @@ final class AdmissionWaits {
     private final ResponseSizes sizes;
 
     /**
-     * Limits how many fast-path writes that may return a pair run at a time without an estimate of
-     * its size.
+     * A write on the fast path is not decoded, and estimating the size of the pair that it may
+     * return would decode it. This limits how many such writes run at a time without that estimate.
      */
     private final Semaphore unestimated;
 
@@ -60,7 +65,8 @@ final class AdmissionWaits {
         this.memory = context.memory();
         this.scheduler = context.scheduler();
         this.callers = callers;
-        // Values may be older than a limit that was lowered.
+        // A stored pair may be larger than the request limit if that was lowered, so assume at
+        // least the default limit.
         int pairBytes =
                 Math.max(
                         context.limits().requestBytesMax(),
@@ -74,8 +80,8 @@ final class AdmissionWaits {
     }
 
     /**
-     * Under contention, makes a long write wait for its turn before it arrives and takes memory.
-     * This comes before the first step.
+     * Under contention, makes a long write wait for its turn before its bytes are received and take
+     * memory. This comes before the first step of the admission.
      */
     boolean earlyTurn(KvCall call, int bytes) {
         Flow flow = scheduler.isContended() ? scheduler.flowOf(call.call()) : null;
@@ -86,6 +92,7 @@ final class AdmissionWaits {
         return scheduler.takeTurnOrWait(call.permit(), flow, Resource.WRITES, Costs.ofWrite(bytes));
     }
 
+    /** Sets {@code call.flow}, and makes the call wait while its client exceeds a rate limit. */
     boolean rateLimits(KvCall call) {
         // The flow is looked up here, because that may check a token, and the step TURN may run
         // within the raft loop.
@@ -98,11 +105,17 @@ final class AdmissionWaits {
         return scheduler.passLimitsOrWait(call.permit(), call::message, call.bytes(), heldMax);
     }
 
+    /**
+     * Makes a linearizable read wait until this member has applied all that was committed before
+     * it.
+     */
     boolean readBarrier(KvCall call) {
         if (!call.isRead() || isSerializable(call)) {
             return true;
         }
         AfterBarrier barrier = new AfterBarrier(call, isShort(call));
+        // The pin keeps the call's memory charged while the barrier holds it, even if it is
+        // cancelled.
         call.permit().pin();
         member.readBarrier(barrier);
         barrier.asker = null;
@@ -147,7 +160,8 @@ final class AdmissionWaits {
 
         private void goOn() {
             if (!isShort) {
-                // This only takes its turn, and then moves to the pool.
+                // A long read only asks for its turn on this thread. The step POOL then moves it to
+                // the read pool, for which isOnPool must be false.
                 call.isOnPool = false;
                 run();
             } else if (Thread.currentThread().equals(asker)) {
@@ -177,6 +191,7 @@ final class AdmissionWaits {
         }
         Permit permit = call.permit();
         if (call.isRead() && isShort(call)) {
+            // Health checks and the reads that prepare a compaction are exempt.
             boolean isExempt = RequestKeys.isExempt(call.message());
             return scheduler.admitShortOrWait(permit, flow, Costs.SHORT_CALL, isExempt);
         }
@@ -188,6 +203,7 @@ final class AdmissionWaits {
         if (call.isRead()) {
             return scheduler.takeTurnOrWait(permit, flow, Resource.READS, cost);
         }
+        // Without contention, one write takes a turn for several, and the others get 0 here.
         long due = flow.sample(cost);
         return due == 0 || scheduler.takeTurnOrWait(permit, flow, Resource.WRITES, due);
     }
@@ -213,14 +229,14 @@ final class AdmissionWaits {
     }
 
     /**
-     * Makes a call that returns pairs wait while its client has too many unread responses. A
-     * cancelled call stops here for good.
+     * Makes a call that returns pairs wait while its client has too many unread responses. For such
+     * a call that was cancelled, this returns false and nothing resumes it.
      */
     boolean unreadResponses(KvCall call) {
         if (!call.returnsPairs()) {
             return true;
         }
-        // Asking first saves the usual call the object for the retry.
+        // Asking isClientBehind first avoids allocating the retry task in the usual case.
         Permit permit = call.permit();
         return !call.isCancelled()
                 && (!permit.isClientBehind() || permit.passUnreadOrWait(retryOf(call)));
@@ -263,13 +279,17 @@ final class AdmissionWaits {
         return charging.mayReturn(call.permit(), call.keptBytes + bytes);
     }
 
+    /**
+     * Sets {@code call.caller}. The call waits if this member has not applied the entry with its
+     * token yet.
+     */
     boolean user(KvCall call) throws RefusedException {
         Caller known = callers.known(call.call());
         if (known == null) {
             callers.identify(
                     call,
-                    late -> {
-                        call.caller = late;
+                    identified -> {
+                        call.caller = identified;
                         admission.proceed(call);
                     });
             return false;

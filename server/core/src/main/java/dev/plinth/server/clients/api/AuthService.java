@@ -32,7 +32,10 @@ import java.util.concurrent.RejectedExecutionException;
  * never reach the log, and many simultaneous logins do not take CPU time from other calls.
  */
 final class AuthService {
-    /** A response up to this size takes less than its call, and never waits for memory. */
+    /**
+     * A response up to this size takes less memory than its call does, so it never waits for the
+     * memory budget.
+     */
     private static final int SMALL_RESPONSE_BYTES = 4 << 10;
 
     private final LocalMember member;
@@ -40,7 +43,7 @@ final class AuthService {
     private final Passwords passwords;
     private final Proposer proposer;
     private final Callers callers;
-    private final Executor slow;
+    private final Executor passwordThreads;
     private final ClientPolicy policy;
 
     AuthService(MemberState state, Passwords passwords, Proposer proposer, Callers callers) {
@@ -49,7 +52,7 @@ final class AuthService {
         this.passwords = passwords;
         this.proposer = proposer;
         this.callers = callers;
-        this.slow = passwords.threads();
+        this.passwordThreads = passwords.threads();
         this.policy = state.policy();
     }
 
@@ -64,7 +67,10 @@ final class AuthService {
                 call, caller -> proposer.writeSetting(field, request, caller, call, policy));
     }
 
-    /** Like {@link #administer}, for a request that only reads. */
+    /**
+     * Sends a request that only reads through the log, like {@link #administer}. Its response may
+     * be large, and so may have to wait for memory.
+     */
     void query(int field, MessageLite request, UnaryCall call) {
         callers.identify(
                 call,
@@ -73,8 +79,9 @@ final class AuthService {
 
     /**
      * Receives the result of a query about users or roles, and responds once the call has the
-     * memory for it. Only the result tells the size, because earlier entries may still add to it.
-     * If the call must wait, it drops the result, and repeats the query when it has the memory.
+     * memory for it. The size is not known before the result, because entries before the query may
+     * still add users or roles. If the call must wait, it drops the result, and repeats the query
+     * when it has the memory.
      */
     private final class Query implements Proposer.Outcome {
         private final int field;
@@ -174,7 +181,7 @@ final class AuthService {
 
     private void checkThenPropose(AuthenticateRequest request, UnaryCall call)
             throws RefusedException {
-        long revision = auth.checkPassword(request.getName(), request.getPassword());
+        long authRevision = auth.checkPassword(request.getName(), request.getPassword());
         policy.checkLogin();
         InternalAuthenticateRequest entry =
                 InternalAuthenticateRequest.newBuilder()
@@ -185,7 +192,7 @@ final class AuthService {
                 InternalRaftRequest.AUTHENTICATE_FIELD_NUMBER,
                 entry,
                 Caller.NOBODY,
-                new Authentication(request, revision, call));
+                new Authentication(request, authRevision, call));
     }
 
     /** A step that uses a lot of CPU time. */
@@ -196,7 +203,7 @@ final class AuthService {
     /** Runs a step on the password threads. Rejects the call if too many steps are waiting. */
     private void slowly(UnaryCall call, SlowStep step) {
         try {
-            call.permit().runOn(slow, () -> runUnlessAbandoned(call, step));
+            call.permit().runOn(passwordThreads, () -> runUnlessAbandoned(call, step));
         } catch (RejectedExecutionException _) {
             call.refuse(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
         }
@@ -204,7 +211,8 @@ final class AuthService {
 
     private static void runUnlessAbandoned(UnaryCall call, SlowStep step) {
         if (call.permit().isAbandoned()) {
-            // Otherwise, a retry would wait for the passwords of all earlier attempts.
+            // The call has ended. If its step still ran, a client's retry would wait for the
+            // password checks of all its earlier attempts.
             call.fail(Status.CANCELLED);
             return;
         }
@@ -224,12 +232,15 @@ final class AuthService {
      */
     private final class Authentication implements Proposer.Outcome {
         private final AuthenticateRequest request;
-        private final long revision;
+
+        /** The revision of the users and roles at which the password was checked. */
+        private final long authRevision;
+
         private final UnaryCall call;
 
-        Authentication(AuthenticateRequest request, long revision, UnaryCall call) {
+        Authentication(AuthenticateRequest request, long authRevision, UnaryCall call) {
             this.request = request;
-            this.revision = revision;
+            this.authRevision = authRevision;
             this.call = call;
         }
 
@@ -237,7 +248,7 @@ final class AuthService {
         public void applied(ApplyResult result) {
             if (!(result instanceof ApplyResult.Done(long storeRevision, ResponseBody body))) {
                 new Proposer.Response(call).applied(result);
-            } else if (auth.revision() != revision) {
+            } else if (auth.revision() != authRevision) {
                 slowly(call, () -> checkThenPropose(request, call));
             } else {
                 slowly(call, () -> respond(storeRevision, body));
@@ -255,15 +266,15 @@ final class AuthService {
         }
 
         /**
-         * A simple token was created when the entry was applied, on all members. A JWT is only
-         * signed here, which uses a lot of CPU time.
+         * Responds with the token. A simple token was created on all members when they applied the
+         * entry. A JWT is only signed here, which uses a lot of CPU time.
          */
         private void respond(long storeRevision, ResponseBody body) throws RefusedException {
             String assigned =
                     body instanceof ResponseBody.MessageBody(AuthenticateResponse response)
                             ? response.getToken()
                             : "";
-            String token = auth.tokens().complete(assigned, request.getName(), revision);
+            String token = auth.tokens().complete(assigned, request.getName(), authRevision);
             AuthenticateResponse response =
                     AuthenticateResponse.newBuilder().setToken(token).build();
             call.respond(storeRevision, ResponseBody.of(response));

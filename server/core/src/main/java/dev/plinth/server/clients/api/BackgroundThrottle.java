@@ -6,8 +6,8 @@ import java.util.function.LongSupplier;
 /**
  * Slows down a snapshot transfer or a defragmentation while clients write. At full speed, a
  * snapshot and its receiver keep two cores busy, and every put waits for one of them. A
- * defragmentation keeps the disk busy. On a quiet member, nothing is delayed. For the thread that
- * does the work.
+ * defragmentation keeps the disk busy. On a quiet member, nothing is delayed. Only the thread that
+ * does the transfer or the defragmentation may use this.
  */
 final class BackgroundThrottle {
     /** While clients write, the transfer pauses after this many bytes. */
@@ -18,7 +18,7 @@ final class BackgroundThrottle {
     /** The pause after a step of a defragmentation. It is a few times as long as such a step. */
     static final long STEP_PAUSE_NANOS = 3_000_000;
 
-    /** For how long a write counts as a sign of more to come. */
+    /** For how long after a new entry was applied the member counts as busy. */
     static final long BUSY_NANOS = 100_000_000;
 
     /** Lets the thread wait. */
@@ -53,7 +53,8 @@ final class BackgroundThrottle {
 
     /**
      * Returns what to call after each step of work on the disk. It pauses only in the first quarter
-     * of the caller's time, so that the pauses hardly ever make a call time out.
+     * of {@code nanosLeft}, the time until the call's deadline, so that the pauses hardly ever make
+     * the call time out.
      */
     Runnable betweenSteps(long nanosLeft) {
         long startNanos = clock.monotonicNanos();

@@ -14,13 +14,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Helps {@link ResponseSizes} to estimate a transaction's response. A range in a transaction may
- * return pairs that the same branch has just put, and that the store does not have yet. This class
- * finds an upper bound for their size. It ignores the order of the operations, and takes both
- * branches of nested transactions. The first range sorts the puts, and each range then takes
- * logarithmic time. Not thread-safe.
+ * return key-value pairs that the same branch has just put, and that the store does not have yet.
+ * This class finds an upper bound for their size. It ignores the order of the operations, and takes
+ * both branches of nested transactions. The puts are sorted at the first call of {@link
+ * #returnedBytes}, and each call then takes logarithmic time. Not thread-safe.
  */
 final class BranchPuts {
-    /** The sizes of some pairs. */
+    /**
+     * The size of one pair, or the total of several. {@code keyBytes} includes the objects of each
+     * decoded pair.
+     */
     private record Sum(long keyBytes, long valueBytes) {
         static final Sum NONE = new Sum(0, 0);
 
@@ -31,9 +34,13 @@ final class BranchPuts {
 
     private final List<RequestOp> branch;
 
-    /** For each key, the sum of all pairs up to and including it. */
+    /**
+     * For each key that is put, the sum of all pairs up to and including it; null until it is
+     * needed.
+     */
     private @Nullable NavigableMap<ByteString, Sum> sums;
 
+    /** The largest key size and the largest value size among the puts. */
     private Sum largest = Sum.NONE;
 
     private BranchPuts(List<RequestOp> branch) {
@@ -56,6 +63,7 @@ final class BranchPuts {
             return 0;
         }
         NavigableMap<ByteString, Sum> all = sums();
+        // The end is null for a single key, and empty for a range without an end.
         byte[] end = RangeQueries.end(range.getRangeEnd());
         Map.Entry<ByteString, Sum> last;
         if (end == null) {
@@ -90,6 +98,10 @@ final class BranchPuts {
         return all;
     }
 
+    /**
+     * Adds the size of each put in {@code ops} to {@code pairs}. If a key is put several times, the
+     * larger sizes count.
+     */
     private static void collect(List<RequestOp> ops, Map<ByteString, Sum> pairs) {
         for (RequestOp op : ops) {
             if (op.hasRequestPut()) {

@@ -42,7 +42,10 @@ public final class CallMetrics {
 
     private static final String UNKNOWN = "unknown";
 
-    /** By the codes' numbers. All methods of all keyspaces share these strings. */
+    /**
+     * Go's names of the status codes, indexed by the codes' numbers. All methods of all keyspaces
+     * share these strings.
+     */
     private static final List<String> GO_NAMES =
             Stream.of(Status.Code.values()).map(CallMetrics::goName).toList();
 
@@ -55,9 +58,12 @@ public final class CallMetrics {
     private final Metrics metrics;
     private final Clock clock;
 
-    /** The methods whose running calls a stop waits for. */
+    /**
+     * The methods whose calls end by themselves. A member that stops waits for their running calls.
+     */
     private final List<LazyMethod> finite = new ArrayList<>();
 
+    /** The latch of {@link #endOfFiniteCalls}; null until the member stops. */
     private volatile @Nullable CountDownLatch awaitedEnd;
 
     private final Map<String, Counter> unaryClients = new ConcurrentHashMap<>();
@@ -137,8 +143,9 @@ public final class CallMetrics {
 
     /**
      * Returns the meter of a method. Its series are created only at the first call or the first
-     * scrape, because all methods together have a thousand. Most clusters never call Plinth's own
-     * services, so their series appear only after a call, except for those of {@link InsightCalls}.
+     * scrape, because all methods together have about a thousand series. Most clusters never call
+     * Plinth's own services, so their series appear only after a call, except for those of {@link
+     * InsightCalls}.
      */
     public Meter of(MethodDescriptor<?, ?> method) {
         String service = String.valueOf(method.getServiceName());
@@ -170,17 +177,21 @@ public final class CallMetrics {
     public CountDownLatch endOfFiniteCalls() {
         CountDownLatch latch = new CountDownLatch(1);
         awaitedEnd = latch;
-        tellEnd();
+        openLatchIfIdle();
         return latch;
     }
 
-    private void tellEnd() {
+    private void openLatchIfIdle() {
         CountDownLatch latch = awaitedEnd;
         if (latch != null && latch.getCount() > 0 && !hasFiniteCalls()) {
             latch.countDown();
         }
     }
 
+    /**
+     * Returns the counter of requests for a client's API version. Beyond the limit, new versions
+     * count as unknown. Characters that are not ASCII are replaced in the label.
+     */
     private Counter client(Method method, @Nullable String version) {
         String named = version == null ? UNKNOWN : version;
         Map<String, Counter> clients = method.isUnary ? unaryClients : streamClients;
@@ -233,6 +244,7 @@ public final class CallMetrics {
         }
     }
 
+    /** The meter of one gRPC method, with its counters. */
     private final class Method implements Meter {
         final boolean isUnary;
         final Counter startedCalls;
@@ -240,7 +252,9 @@ public final class CallMetrics {
         final Counter sentMessages;
         final @Nullable Histogram seconds;
 
+        /** The label for failures of this method's streams; null if they are not counted. */
         final @Nullable String streamApi;
+
         private final String[] labels;
         private final Counter[] outcomes = new Counter[Status.Code.values().length];
 
@@ -293,7 +307,7 @@ public final class CallMetrics {
         @Override
         public void ended(Status status) {
             outcomes[outcome(status).value()].increment();
-            tellEnd();
+            openLatchIfIdle();
             if (streamApi != null && isStreamFailure(status)) {
                 streamFailures.with("receive", streamApi).increment();
             }
@@ -348,6 +362,7 @@ public final class CallMetrics {
         };
     }
 
+    /** Measures the duration of one call. */
     private record Timer(Histogram seconds, Clock clock, long startNanos) implements Meter {
         @Override
         public void ended(Status status) {

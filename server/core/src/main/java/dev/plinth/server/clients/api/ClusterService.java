@@ -48,13 +48,13 @@ final class ClusterService {
 
     void memberList(MemberListRequest request, UnaryCall call) {
         if (request.getLinearizable()) {
-            member.readBarrier(CallBarrier.pinning(call, () -> respondWithMembers(call)));
+            member.readBarrier(CallBarrier.pinning(call, () -> checkUserAndList(call)));
         } else {
-            respondWithMembers(call);
+            checkUserAndList(call);
         }
     }
 
-    private void respondWithMembers(UnaryCall call) {
+    private void checkUserAndList(UnaryCall call) {
         callers.identify(
                 call,
                 caller -> {
@@ -65,7 +65,7 @@ final class ClusterService {
 
     private void respondMembers(UnaryCall call) {
         var response = MemberListResponse.newBuilder().addAllMembers(messages(member.members()));
-        call.respond(0, ResponseBody.of(response.build()));
+        call.respond(/* revision= */ 0, ResponseBody.of(response.build()));
     }
 
     void memberAdd(MemberAddRequest request, UnaryCall call) throws RefusedException {
@@ -88,7 +88,7 @@ final class ClusterService {
                         MemberRemoveResponse.newBuilder().addAllMembers(messages(members)).build());
     }
 
-    /** The URLs are not checked, as in etcd. */
+    /** Changes a member's peer URLs. As in etcd, they are not validated. */
     void memberUpdate(MemberUpdateRequest request, UnaryCall call) {
         List<String> urls = List.copyOf(request.getPeerURLsList());
         asAdmin(
@@ -121,6 +121,9 @@ final class ClusterService {
         }
     }
 
+    /**
+     * Checks that the caller is an administrator, starts the change, and responds with its result.
+     */
     private <T> void asAdmin(
             UnaryCall call,
             Supplier<CompletionStage<T>> change,
@@ -136,7 +139,8 @@ final class ClusterService {
                                             call.refuse(RefusedException.of(failure));
                                         } else {
                                             call.respond(
-                                                    0, ResponseBody.of(toResponse.apply(outcome)));
+                                                    /* revision= */ 0,
+                                                    ResponseBody.of(toResponse.apply(outcome)));
                                         }
                                     });
                 });

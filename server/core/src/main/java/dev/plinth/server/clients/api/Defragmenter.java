@@ -15,7 +15,10 @@ import dev.plinth.walio.io.Clock;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/** Defragments this member's database while it serves, and records that. Any thread; it blocks. */
+/**
+ * Defragments this member's database while the member serves, and records that in the log and the
+ * metrics. Any thread may call {@link #run}, which blocks.
+ */
 public final class Defragmenter {
     private final LocalMember member;
     private final Supplier<Backend> backend;
@@ -46,7 +49,8 @@ public final class Defragmenter {
      * Defragments the database. If a leader's snapshot replaces it meanwhile, starts over with the
      * new one.
      *
-     * @param nanosLeft the caller's time, in whose first quarter the work gives way to writes
+     * @param nanosLeft the time until the caller's deadline. In its first quarter, the work pauses
+     *     while clients write
      * @throws RefusedException if the member stops
      */
     public void run(long nanosLeft) throws RefusedException {
@@ -63,7 +67,7 @@ public final class Defragmenter {
             while (!present.defragment(betweenSteps)) {
                 Backend next = backend.get();
                 if (next == present) {
-                    // It was closed and not replaced.
+                    // The database was closed and not replaced, so the member is stopping.
                     throw RefusedException.of(EtcdError.STOPPED);
                 }
                 present = next;

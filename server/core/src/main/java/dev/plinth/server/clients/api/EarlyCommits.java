@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
  * the status.
  */
 final class EarlyCommits {
+    /** The longest wait of {@link #caughtUp}. */
     private static final long WAIT_NANOS = 500_000_000L;
 
     private EarlyCommits() {}
@@ -22,15 +23,17 @@ final class EarlyCommits {
      * revocation would not be enough, because a new grant can follow it.
      */
     static boolean isInDoubt(long lease, LocalMember member, Lessor lessor) {
-        // In this order, because a revocation is forgotten once it is applied.
+        // Look for a pending revocation first. It is forgotten once it is applied, so the other
+        // order could miss it in both checks.
         return member.revocationIndex(lease) != 0 || !lessor.exists(lease);
     }
 
     /**
      * Waits until this member can tell a lease's time to live, and then calls the barrier. It waits
-     * for all acknowledged entries if the lease is in doubt, if the keys are wanted, which any
-     * entry can attach, or if the lessor is not primary: a new leader does not know which entries
-     * of earlier terms are revocations.
+     * for all acknowledged entries in three cases: the lease {@linkplain #isInDoubt is in doubt};
+     * the keys are wanted, and any entry can attach one; or the lessor is not primary, and a new
+     * leader does not know which entries of earlier terms are revocations. Otherwise it waits only
+     * for the entries that it knows to be committed.
      */
     static void awaitTimeToLive(
             long lease,
@@ -52,6 +55,7 @@ final class EarlyCommits {
      * entries may not have reached them yet.
      */
     static void awaitAcknowledged(LocalMember member, BarrierCallback barrier) {
+        // The visible index is the last entry that any member may have applied.
         long visible = member.visibleIndex();
         if (visible > member.committedIndex()) {
             member.readBarrier(barrier);

@@ -63,6 +63,7 @@ public final class InsightCalls {
                 .build();
     }
 
+    /** Responds to a call with this object as JSON. */
     public static void respond(UnaryCall call, Object document) {
         call.respond(EncodedResponse.withoutHeader(ResponseBody.of(encode(document))));
     }
@@ -78,7 +79,7 @@ public final class InsightCalls {
     }
 
     /**
-     * The document in a message. An empty message is a document without fields.
+     * Parses the JSON document in a message. An empty message is a document without fields.
      *
      * @throws JsonParseException if it is malformed
      */

@@ -29,21 +29,22 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A range, put, deletion or transaction on its way through {@link Admission}. A write arrives in
- * the array that becomes its log entry, and this object is also its proposal. A {@link
- * FastPathWrite} is not decoded, unless a step or an observer needs that.
+ * the array that becomes its log entry, and this object is also its proposal. A usual, simple write
+ * is on the <em>fast path</em>: {@link FastPathWrite} recognizes it in its encoded form, and it is
+ * not decoded unless a step or an observer needs that.
  *
  * <p>One thread at a time works on it.
  */
 final class KvCall extends UnaryCall implements Proposal, KeptRequest, CancellationCheck {
     enum Kind {
-        RANGE(0, RequestDecoder.of(KVGrpc.getRangeMethod())),
+        RANGE(/* field= */ 0, RequestDecoder.of(KVGrpc.getRangeMethod())),
         PUT(InternalRaftRequest.PUT_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getPutMethod())),
         DELETE(
                 InternalRaftRequest.DELETE_RANGE_FIELD_NUMBER,
                 RequestDecoder.of(KVGrpc.getDeleteRangeMethod())),
         TXN(InternalRaftRequest.TXN_FIELD_NUMBER, RequestDecoder.of(KVGrpc.getTxnMethod()));
 
-        /** The request's field in a log entry. */
+        /** The request's field number in a log entry; 0 for a range, which never enters the log. */
         private final int field;
 
         @SuppressWarnings("ImmutableEnumChecker") // a parser has no state
@@ -60,7 +61,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     private final Admission admission;
     private final Kind kind;
 
-    // The encoded request, from the start of the method on.
+    // The encoded request. run() sets these once the request has arrived.
     private byte[] array = NO_REQUEST;
     private int offset;
     private int length;
@@ -79,29 +80,44 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     // What admission has found out so far.
     int nextStep;
     Caller caller = Caller.NOBODY;
+
+    /** Whether this is a transaction with more than {@link Admission#SHORT_TXN_OPERATIONS}. */
     boolean hasManyOperations;
+
+    /** Whether the call has moved from its event loop to the read pool. */
     boolean isOnPool;
+
+    /** Whether the call has already waited once for this member to apply all committed entries. */
     boolean isCaughtUp;
+
+    /** Whether an attempt to read has counted this range in the metrics. */
     boolean hasBegunToRead;
+
+    /** Whether this is a read that is scheduled on its own, and not as a short call. */
     boolean isLongRead;
 
     /**
-     * The part of the response's reservation that is for the values of puts with {@code
-     * ignore_value}.
+     * The part of the response's reserved memory that is for the stored values which puts with
+     * {@code ignore_value} write again.
      */
     long keptBytes;
 
     /**
-     * The caller's flow in the scheduler. Null until it is needed, and if calls are not scheduled.
+     * The caller's flow: the unit to which the scheduler gives a fair share. Null until it is
+     * needed, and if calls are not scheduled.
      */
     @Nullable Flow flow;
 
     KvCall(Call call, Shared shared, Admission admission, Kind kind) {
-        super(call, shared, null);
+        super(call, shared, /* executor= */ null);
         this.admission = admission;
         this.kind = kind;
     }
 
+    /**
+     * Allocates the array that receives the request. A write's array has room for the rest of its
+     * log entry.
+     */
     @Override
     public byte[] arrayFor(int bytes) {
         return kind == Kind.RANGE
@@ -122,19 +138,22 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         if (kind == Kind.PUT) {
             summary = FastPathWrite.put(array, offset, offset + length);
         } else if (kind == Kind.TXN) {
-            // Each of the two branches may add an operation to the compares.
-            int compares =
+            // On the fast path, each branch has at most one operation. Leave room for these two, so
+            // that the total stays within SHORT_TXN_OPERATIONS.
+            int comparesMax =
                     Math.min(admission.txnOperationsMax(), Admission.SHORT_TXN_OPERATIONS - 2);
-            summary = FastPathWrite.txn(array, offset, offset + length, compares);
+            summary = FastPathWrite.txn(array, offset, offset + length, comparesMax);
         }
         if (!isFastPath()) {
             decode();
         }
         if (isRead) {
-            // A long transaction may have taken an early turn among the writes before it turned out
-            // to be a read.
+            // While it arrived, a long transaction may have taken a scheduler's turn as a write. It
+            // has turned out to be a read, so give that turn back.
             permit().giveUpTurn();
         }
+        // Keep the request for the log of slow calls. For a write, this object decodes it on
+        // demand.
         asks(isRead ? message() : this);
         admission.proceed(this);
     }
@@ -149,6 +168,7 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         admission.resume(this);
     }
 
+    /** Reports what a read has cost to the scheduler, just before the response. */
     @Override
     protected void worked(long bytes, long readNanos) {
         if (flow != null && isLongRead) {
@@ -159,9 +179,9 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     }
 
     /**
-     * Throws if the store stops, the deadline has passed or the client has cancelled. This is not a
-     * step of the admission. It checks only on the pool, because only work there can be long. A
-     * store that stops interrupts its tasks there.
+     * Throws if the store stops, the deadline has passed or the client has cancelled. Long work
+     * calls this from time to time; it is not a step of the admission. It checks only on the read
+     * pool, because only work there can be long. A store that stops interrupts its tasks there.
      */
     @Override
     public void pass() {
@@ -203,6 +223,10 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
                 };
     }
 
+    /**
+     * Decodes the request, and sets {@code isRead}. Encodes a write again if its bytes must not
+     * enter the log as they are.
+     */
     private void decode() throws RefusedException {
         if (kind == Kind.TXN) {
             new TxnSizePrecheck(admission.txnOperationsMax()).check(array, offset, length);
@@ -214,6 +238,8 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         if (isRead) {
             return;
         }
+        // This removes the space from a prefix quota such as "64 Mi", which release 0.4.0 would
+        // ignore.
         Message corrected = QuotaNormalizer.corrected(decoded);
         if (corrected != null) {
             replaceWith(corrected);
@@ -260,14 +286,17 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
         return summary;
     }
 
-    /** Whether the response may be more than a few numbers. */
+    /**
+     * Whether the response may be more than a few numbers. That is so for all but a put without
+     * {@code prev_kv}, and a transaction on the fast path without a get.
+     */
     boolean returnsPairs() {
         return isFastPath()
                 ? FastPathWrite.hasGet(summary)
                 : !(message() instanceof PutRequest put) || put.getPrevKv();
     }
 
-    /** Whether applying this write may copy stored pairs. */
+    /** Whether applying this write may copy stored key-value pairs. */
     boolean copiesPairs() {
         return returnsPairs()
                 || (!isFastPath() && message() instanceof PutRequest put && put.getIgnoreValue());
@@ -314,14 +343,18 @@ final class KvCall extends UnaryCall implements Proposal, KeptRequest, Cancellat
     @Override
     public void applied(ApplyResult result) {
         permit().endProposal();
-        admission.proposer().release(array, null);
+        admission.proposer().release(array, /* failure= */ null);
         Proposer.respond(this, result);
         message = null;
-        // A call that has waited long is in the old generation, and would drag its request there.
+        // A call that has waited long is in the old generation, and its reference would get the
+        // request promoted too.
         array = NO_REQUEST;
     }
 
-    /** Keeps the request, because the queue of proposals may still have this call. */
+    /**
+     * Refuses the call. Unlike {@link #applied}, this keeps the request, because the queue of
+     * proposals may still have this call.
+     */
     @Override
     public void failed(RefusedException reason) {
         permit().endProposal();

@@ -29,8 +29,8 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * Carries out the reads that have passed {@link Admission}, and compactions. If there is a memory
- * budget, a response gets its memory before it is created.
+ * Carries out compactions, and the reads that have passed the checks and waits of {@link
+ * Admission}. If there is a memory budget, a response gets its memory before it is created.
  */
 final class KvService {
 
@@ -101,7 +101,8 @@ final class KvService {
         rights.check(range, call.caller);
         if (!call.hasBegunToRead) {
             call.hasBegunToRead = true;
-            // etcd also counts ranges that fail.
+            // Count the range once, at its first attempt, because etcd also counts ranges that
+            // fail.
             recorder.operations().range();
         }
         new RangeRead(context, range, call.caller, call, retry).run();
@@ -130,6 +131,7 @@ final class KvService {
             TxnRequest request, Caller caller, KvCall call, ReadView view, Runnable retry)
             throws RefusedException {
         long startNanos = clock.monotonicNanos();
+        // The outline is the same transaction, but its ranges only count their keys.
         TxnRequest outline = PacedTxn.outline(request);
         long pieceBytes =
                 Math.min(
@@ -144,11 +146,13 @@ final class KvService {
         long revision = view.revision();
         PacedTxn body = PacedTxn.of(context, request, outlined, view, call);
         if (body == null) {
+            // A revision was compacted just now.
             retry.run();
         } else if (call.refusesSize(revision, body.bytes())) {
             body.close();
         } else {
-            // The client decides how long this is held, so it must not be the worst case.
+            // A slow client may hold this memory for long, so shrink it from the worst case to the
+            // real need.
             long heldBytes = outlineBytes + Math.min(pieceBytes, body.pieceBytes());
             call.permit().shrinkResponseTo(heldBytes);
             call.permit().countUnread(Math.clamp(heldBytes, 0, Integer.MAX_VALUE));
@@ -159,6 +163,7 @@ final class KvService {
 
     private void recordRead(TxnRequest request, UnaryCall call, long startNanos, int bytes) {
         long doneNanos = clock.monotonicNanos();
+        // This only records the times, for the log of slow calls.
         call.read(startNanos, doneNanos);
         recorder.read(
                 "txn",
@@ -183,8 +188,8 @@ final class KvService {
     }
 
     /**
-     * Responds when the compaction is accepted or, if the caller asked for that, when its space is
-     * free.
+     * Responds when the compaction is accepted or, if the caller has asked for a physical
+     * compaction, when the old revisions are deleted.
      */
     private final class Compaction implements Proposer.Outcome {
         private final boolean physical;
@@ -223,6 +228,7 @@ final class KvService {
         /** Responds at once or, for a physical compaction, after the stage has completed. */
         private void after(CompletionStage<Void> stage, Runnable response) {
             if (physical) {
+                // The pin keeps the call's memory charged during the wait, even if it is cancelled.
                 call.permit().pin();
                 stage.whenCompleteAsync(
                         (_, failure) -> {

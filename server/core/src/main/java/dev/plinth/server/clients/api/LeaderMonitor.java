@@ -12,15 +12,18 @@ import java.util.concurrent.TimeUnit;
  * Ends the watch and keep-alive streams whose clients require a leader (etcd's {@code
  * WithRequireLeader}), when there has been no leader for a while.
  *
- * <p>It checks once per election timeout. If a leader is overdue at three checks in a row, it ends
- * all these streams.
+ * <p>It checks once per election timeout. If there is no leader at three checks in a row, and an
+ * ordinary election should have brought one by then, it ends all these streams.
  */
 public final class LeaderMonitor {
     private static final int LOOKS_WITHOUT_LEADER_MAX = 3;
 
     private final LocalMember member;
     private final Log log;
+
+    /** For each stream, the action that ends it. */
     private final Set<Runnable> streams = ConcurrentHashMap.newKeySet();
+
     private int looksWithoutLeader;
 
     public LeaderMonitor(LocalMember member, Log log) {
@@ -60,7 +63,10 @@ public final class LeaderMonitor {
         }
     }
 
-    /** An error of one stream must neither affect the others nor end the checks. */
+    /**
+     * Ends a stream. An error is only logged, so that it neither affects the other streams nor ends
+     * the checks.
+     */
     private void end(Runnable stream) {
         try {
             stream.run();

@@ -41,11 +41,12 @@ import org.jspecify.annotations.Nullable;
  * Serves the gRPC call {@code LeaseKeepAlive}, a stream of lease renewals. It responds to each
  * request in order, one at a time.
  *
- * <p>The response contains the revision before the renewal. We read the next request once the
- * previous one is answered and the client has received its responses, so flow control slows down a
- * client that sends too many.
+ * <p>Each response has the store's revision from before the renewal. We read the next request once
+ * the previous one is answered and the client has received its responses, so flow control slows
+ * down a client that sends too many.
  *
- * <p>If the user's rights for keys of the lease have to be checked, the read pool does that.
+ * <p>If the user's permissions for the lease's keys have to be checked, that runs on the pool for
+ * reads, and not on the event loop.
  */
 final class LeaseKeepAliveStream implements Call.Handler {
     private static final RequestDecoder<LeaseKeepAliveRequest> REQUESTS =
@@ -105,23 +106,34 @@ final class LeaseKeepAliveStream implements Call.Handler {
 
     /** Whether {@link RequestRights#checkLease} would pass without looking at a key. */
     private boolean needsNoCheck(long id, Caller caller) {
+        // The lessor remembers which callers have passed, but only those with the current auth
+        // revision.
         return !auth.isEnabled()
                 || auth.isRoot(caller)
                 || lessor.needsNoCheck(
                         id, caller.authRevision() == auth.revision() ? caller : Caller.NOBODY);
     }
 
+    /**
+     * One client's stream. It inherits {@code call}, and {@code permit}, which tracks what the call
+     * holds.
+     */
     private final class Stream extends RequestReader {
-
         /** Removes this stream from the {@link LeaderMonitor}. */
         private Runnable leave = () -> {};
 
+        /** Whether a request has arrived and has no response yet. */
         private boolean busy;
 
-        /** The request that is being answered, if it is observed, and when it arrived. */
+        /**
+         * The request that is being answered; null unless an observer, such as the audit log, wants
+         * it.
+         */
         private @Nullable LeaseKeepAliveRequest observed;
 
+        /** When that request arrived. */
         private long observedNanos;
+
         private long leaseId;
 
         /** The user of the latest request; null until it is known. */
@@ -162,6 +174,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
             }
         }
 
+        /** Handles the request for {@code leaseId}, once the scheduler lets it run. */
         @Override
         protected void resume() {
             long id = leaseId;
@@ -214,7 +227,7 @@ final class LeaseKeepAliveStream implements Call.Handler {
                             close(ErrorMapping.status(reason));
                         } else {
                             // 0 seconds tell the client that there is no such lease.
-                            respond(id, 0, revision);
+                            respond(id, /* ttlSeconds= */ 0, revision);
                         }
                     });
         }

@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Schedules the steps of one {@code LeaseTimeToLive} or {@code LeaseLeases} call, for {@link
- * LeaseService}. Each long step runs on the read pool, in a scheduler turn of its own. So the call
- * holds no turn while it waits for the log, the leader, memory or its client. Only one step runs at
- * a time.
+ * LeaseService}. Each long step runs on the read pool, in a <em>turn</em> of its own: a permission
+ * to run, which the scheduler shares fairly between clients. So the call holds no turn while it
+ * waits for the log, the leader, memory or its client. Only one step runs at a time.
  */
 final class LeaseQuery {
     interface Step {
@@ -24,7 +24,10 @@ final class LeaseQuery {
 
     final UnaryCall unary;
     private final CallScheduler scheduler;
+
+    /** The client's share in the scheduler; null if calls are not scheduled. */
     private final @Nullable Flow flow;
+
     private final Executor reads;
     private volatile @Nullable Turn turn;
     private volatile @Nullable CompletionStage<?> forwarded;
@@ -47,7 +50,10 @@ final class LeaseQuery {
         this.reads = reads;
     }
 
-    /** Runs a step on the pool, once it is the caller's turn. */
+    /**
+     * Runs a step on the pool, once the scheduler gives it a turn. Does nothing if the call has
+     * ended.
+     */
     void inTurn(long cost, Step step) {
         Turn own = new Turn(step);
         turn = own;
@@ -61,7 +67,7 @@ final class LeaseQuery {
 
     /**
      * Gets the memory for the response. Returns false if the call was refused, or if it waits for
-     * memory or for its client. Then {@code retry} runs later.
+     * memory or for its client. After such a wait, {@code retry} runs.
      */
     boolean reserveOrWait(long bytes, Runnable retry) {
         return unary.permit().passUnreadOrWait(retry) && unary.permit().reserveOrWait(bytes, retry);
@@ -91,8 +97,8 @@ final class LeaseQuery {
     }
 
     /**
-     * One step and its turn. It has a permit of its own, because the next step may begin before
-     * this turn has ended.
+     * One step and its turn. It has a permit of its own to hold that turn, because the next step
+     * may begin before this turn has ended.
      */
     private final class Turn implements Permit.Holder {
         private final Permit permit;

@@ -23,8 +23,8 @@ import java.util.concurrent.RejectedExecutionException;
  * <p>First it confirms the leadership, because a leader that was deposed without noticing must not
  * promise anything. Another member may have acknowledged a grant or a revocation that is not
  * applied here yet. So it waits once if the lease is unknown, or if the log revokes it. If a lease
- * has expired and is being revoked, it waits for the result and tries again. Any thread; only a
- * background thread waits long for the lessor.
+ * has expired and is being revoked, it waits for the result and tries again. Any thread may call
+ * this. An attempt that would wait long for the lessor's lock moves to a background thread.
  */
 final class LeaseRenewal {
     /** How long to wait until committed entries are applied. */
@@ -101,12 +101,14 @@ final class LeaseRenewal {
             return;
         }
         switch (renewal) {
+            // tryRenew would have had to wait long.
             case null -> attemptInBackground(id, result);
             case Renewal.Renewed(long ttlSeconds) -> result.renewed(ttlSeconds);
             case Renewal.Expired() -> {
                 // The lessor runs "again" once the lease is revoked.
             }
-            // The log contains a shorter remaining time, which a new leader would go by.
+            // A checkpoint in the log has a shorter remaining time, which a new leader would use.
+            // Replace it first.
             case Renewal.NeedsCheckpoint(var checkpoint) ->
                     checkpoint(checkpoint.id(), checkpoint.remainingTtlSeconds(), result);
         }
@@ -115,12 +117,13 @@ final class LeaseRenewal {
     private static void refused(MvccException refused, Result result) {
         RefusedException reason = MvccRefusals.refusal(refused);
         if (reason.error() == EtcdError.LEASE_NOT_FOUND) {
-            result.renewed(0);
+            result.renewed(/* ttlSeconds= */ 0);
         } else {
             result.failed(reason);
         }
     }
 
+    /** Writes the lease's remaining time to the log, and then tries the renewal again. */
     private void checkpoint(long id, long remainingTtlSeconds, Result result) {
         LeaseCheckpointRequest request =
                 LeaseCheckpointRequest.newBuilder()

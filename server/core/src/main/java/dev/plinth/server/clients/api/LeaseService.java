@@ -43,11 +43,19 @@ import org.jspecify.annotations.Nullable;
  * Implements etcd's gRPC service {@code Lease}: grant, revoke, time to live, and the list of
  * leases. {@link LeaseKeepAliveStream} handles renewals. Only the leader knows a lease's remaining
  * time, so a follower forwards that question.
+ *
+ * <p>Listing keys or leases may take long. A {@link LeaseQuery} runs that work on the read pool
+ * when the scheduler gives it a <em>turn</em>, and the work starts over if it has to wait for
+ * memory.
  */
 final class LeaseService {
-    /** What a key takes while a response is built: a wrapper, and its places in some lists. */
+    /**
+     * The memory that a key takes besides its bytes while a response is built: a wrapper, and its
+     * places in some lists.
+     */
     private static final int LISTED_KEY_BYTES = 64;
 
+    /** The memory that a lease takes while the list of leases is built. */
     private static final int LISTED_LEASE_BYTES = 96;
 
     /**
@@ -119,6 +127,7 @@ final class LeaseService {
 
     void timeToLive(LeaseTimeToLiveRequest request, UnaryCall call) {
         Permit permit = call.permit();
+        // If the client has too many unread responses, wait and then start again.
         if (!permit.passUnreadOrWait(() -> permit.runOn(reads, () -> timeToLive(request, call)))) {
             return;
         }
@@ -133,6 +142,8 @@ final class LeaseService {
                         findTime(id, caller, query);
                     }
                 };
+        // First apply the entries about this lease that other members may have acknowledged
+        // already.
         EarlyCommits.awaitTimeToLive(
                 id,
                 request.getKeys(),
@@ -143,14 +154,16 @@ final class LeaseService {
 
     private void findTime(long id, Caller caller, LeaseQuery query) throws RefusedException {
         if (member.leaderId() == member.memberId()) {
-            LeaseTimeToLive found = lessor.timeToLive(id, false, clock.monotonicNanos());
+            LeaseTimeToLive found =
+                    lessor.timeToLive(id, /* withKeys= */ false, clock.monotonicNanos());
             auth.checkUnchanged(caller);
             respond(id, found, query.unary);
         } else {
-            forward(id, false, query, found -> respond(id, found, query.unary));
+            forward(id, /* withKeys= */ false, query, found -> respond(id, found, query.unary));
         }
     }
 
+    /** Asks the scheduler for a turn in which {@link #findKeys} runs. */
     private void askForKeys(long id, Caller caller, LeaseQuery query) {
         KeysSize size = lessor.keysSize(id);
         query.inTurn(cost(size.count(), size.bytes()), () -> findKeys(id, caller, query));
@@ -164,20 +177,28 @@ final class LeaseService {
         }
         rights.checkLeaseRead(id, caller);
         if (isLeader) {
-            LeaseTimeToLive found = lessor.timeToLive(id, true, clock.monotonicNanos());
+            LeaseTimeToLive found =
+                    lessor.timeToLive(id, /* withKeys= */ true, clock.monotonicNanos());
             auth.checkUnchanged(caller);
             respondWithKeys(id, found, sizeOf(found), caller, query);
         } else {
-            forward(id, true, query, found -> keysArrived(id, found, caller, query));
+            forward(
+                    id,
+                    /* withKeys= */ true,
+                    query,
+                    found -> keysArrived(id, found, caller, query));
         }
     }
 
+    /** Continues on a follower when the leader's response with the keys has arrived. */
     private void keysArrived(
             long id, @Nullable LeaseTimeToLive found, Caller caller, LeaseQuery query) {
         KeysSize size = sizeOf(found);
         Permit permit = query.unary.permit();
-        // Now, because the keys must not wait for a turn without being counted.
-        if (permit.reserveOrWait(listedBytes(size, 2), () -> askForKeys(id, caller, query))) {
+        // Reserve the memory now, because the keys stay on the heap while the step waits for its
+        // turn.
+        if (permit.reserveOrWait(
+                listedBytes(size, /* copies= */ 2), () -> askForKeys(id, caller, query))) {
             query.inTurn(
                     cost(size.count(), size.bytes()),
                     () -> respondWithKeys(id, found, size, caller, query));
@@ -195,7 +216,8 @@ final class LeaseService {
             Caller caller,
             LeaseQuery query) {
         Permit permit = query.unary.permit();
-        if (permit.reserveOrWait(listedBytes(size, 1), () -> askForKeys(id, caller, query))) {
+        if (permit.reserveOrWait(
+                listedBytes(size, /* copies= */ 1), () -> askForKeys(id, caller, query))) {
             respond(id, found, query.unary);
         }
     }
@@ -210,9 +232,12 @@ final class LeaseService {
     }
 
     private static long cost(long items, long bytes) {
-        return Costs.ofRead(bytes, 0) + items * ITEM_COST;
+        return Costs.ofRead(bytes, /* nanos= */ 0) + items * ITEM_COST;
     }
 
+    /**
+     * Asks the leader for the time to live. {@code answered} gets null if there is no such lease.
+     */
     private void forward(
             long id,
             boolean withKeys,
@@ -234,7 +259,9 @@ final class LeaseService {
     }
 
     /**
-     * @param found null if there is no such lease, which clients recognize by the time -1
+     * Responds with a lease's time to live, and its keys if they were asked for.
+     *
+     * @param found null if there is no such lease, which clients recognize by the TTL -1
      */
     private void respond(long id, @Nullable LeaseTimeToLive found, UnaryCall call) {
         LeaseTimeToLiveResponse.Builder response = LeaseTimeToLiveResponse.newBuilder().setID(id);
@@ -265,7 +292,7 @@ final class LeaseService {
 
     private void askForLeases(Caller caller, LeaseQuery query) {
         // The check of the rights may visit all attached keys.
-        long cost = Costs.UNKNOWN + cost(lessor.leaseCount(), 0);
+        long cost = Costs.UNKNOWN + cost(lessor.leaseCount(), /* bytes= */ 0);
         query.inTurn(cost, () -> respondLeases(caller, query));
     }
 

@@ -24,8 +24,9 @@ import java.util.function.Function;
 public final class LocalLeases implements LeaseCalls {
     /**
      * The most requests for a lease's keys that may wait or run on the read pool. This is enough
-     * for four followers. Their own limits do not bound the queue, because a request stays in it
-     * when their attempt times out. They try again after a refusal.
+     * for four followers. Each follower limits its own requests, but that does not bound this
+     * queue, because a request stays in it when the follower's attempt times out. Followers try
+     * again after a refusal.
      */
     private static final int PENDING_LISTS_MAX = 16;
 
@@ -36,7 +37,10 @@ public final class LocalLeases implements LeaseCalls {
     private final Executor reads;
     private final Clock clock;
 
-    /** For a member that has no event loops to protect. It lists keys on the calling thread. */
+    /**
+     * Creates an instance that lists a lease's keys on the calling thread. Use it only if that
+     * thread is never an event loop.
+     */
     public LocalLeases(
             LocalMember member,
             Lessor lessor,
@@ -122,12 +126,17 @@ public final class LocalLeases implements LeaseCalls {
         return result;
     }
 
+    /**
+     * Runs the work on the read pool. Fails {@code result} if too many lists are pending, the pool
+     * stops, or the work throws.
+     */
     private void onPool(Runnable work, CompletableFuture<?> result) {
         if (!pendingLists.tryAcquire()) {
             result.completeExceptionally(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
             return;
         }
-        // A future, because a pool that stops cancels those which it drops.
+        // Use a FutureTask, because a pool that stops cancels the futures that it drops, and done()
+        // then fails the result.
         FutureTask<Boolean> task =
                 new FutureTask<>(work, true) {
                     @Override

@@ -108,8 +108,9 @@ final class MaintenanceService {
     }
 
     /**
-     * Rejects actions and alarms that no version defines. In the log, an unknown action would have
-     * no meaning, and etcd 3.5 crashes when it has to raise an unknown alarm.
+     * Lists, raises or disarms alarms. Rejects actions and alarms that no version defines. In the
+     * log, an unknown action would have no meaning, and etcd 3.5 crashes when it has to raise an
+     * unknown alarm.
      */
     void alarm(AlarmRequest request, UnaryCall call) {
         if (request.getAction() == AlarmRequest.AlarmAction.UNRECOGNIZED) {
@@ -149,12 +150,15 @@ final class MaintenanceService {
                 call,
                 caller -> {
                     auth.checkUser(caller);
+                    // Followers may have acknowledged entries that this leader has not applied yet.
+                    // Wait briefly for them.
                     CompletableFuture<Void> caughtUp = EarlyCommits.caughtUp(member);
                     if (caughtUp.isDone()) {
                         respondStatus(call);
                     } else {
                         Runnable respond =
                                 () -> call.permit().runOn(reads, () -> respondStatus(call));
+                        // The pin keeps the call's memory charged during the wait.
                         call.permit().pin();
                         var _ =
                                 caughtUp.thenRun(respond)
@@ -182,7 +186,8 @@ final class MaintenanceService {
             response.addErrors(EtcdError.NO_LEADER.text());
         }
         if (member.damage() != null) {
-            // The log has the details. They may name keys that this caller must not see.
+            // Only the server's log has the details, because they may name keys that this caller
+            // must not see.
             response.addErrors("etcdserver: plinth: a damaged page stops this member's writes");
         }
         for (AlarmMember alarm : alarms.active()) {
@@ -191,6 +196,8 @@ final class MaintenanceService {
         for (Obstacle shortage : Obstacle.failingHealth(state)) {
             response.addErrors(Obstacle.ERROR_PREFIX + shortage.text());
         }
+        // Plinth's own fields: about the keyspaces on this member, and whether its JVM is still
+        // warming up.
         state.others().addTo(response);
         if (member.isCold()) {
             WarmUpStatus.addTo(response);
@@ -283,7 +290,8 @@ final class MaintenanceService {
     }
 
     /**
-     * If the caller sets no deadline, there is no limit for how long to wait for the new leader.
+     * Transfers the leadership. If the caller sets no deadline, this waits for the new leader
+     * without a limit.
      */
     void moveLeader(MoveLeaderRequest request, UnaryCall call) {
         asAdmin(
@@ -298,6 +306,7 @@ final class MaintenanceService {
 
     private void transfer(long target, UnaryCall call) {
         CompletableFuture<Void> done = cluster.transferLeadership(target).toCompletableFuture();
+        // Give the wait up when the call ends, for example at its deadline.
         call.permit()
                 .whenClosed(() ->
                         done.completeExceptionally(
@@ -335,6 +344,7 @@ final class MaintenanceService {
 
     private CompletionStage<String> downgradeStep(DowngradeRequest request)
             throws RefusedException {
+        // Plinth adds an action to this call, which raises the cluster's version.
         if (request.getActionValue() == Upgrades.ACTION) {
             return upgrades.raise(request.getVersion());
         }

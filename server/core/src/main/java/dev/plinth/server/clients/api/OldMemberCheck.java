@@ -21,7 +21,7 @@ import java.util.List;
  *
  * <p>If a transaction came through another member, etcd before 3.7 skips its ranges, including the
  * checks of their permissions and revisions. So it would execute the writes of a transaction that
- * this member rejects, and the members' data would differ from then on. We decide based on a state
+ * this member rejects, and the members' data would differ from then on. This check uses a state
  * that was current when the request arrived.
  *
  * <p>Any thread. If the cluster has no such old member, this does not read the store.
@@ -76,11 +76,14 @@ final class OldMemberCheck {
         return false;
     }
 
-    void check(TxnRequest request, Caller caller, CancellationCheck checkpoint)
+    /**
+     * Throws if the caller lacks a permission, or the transaction would fail on the present state.
+     */
+    void check(TxnRequest request, Caller caller, CancellationCheck cancellation)
             throws RefusedException {
         rights.check(request, caller);
         try (ReadView view = store.read()) {
-            executor.check(request, view, checkpoint);
+            executor.check(request, view, cancellation);
         }
     }
 }

@@ -27,13 +27,15 @@ import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The body of a long range response. It reads the range again, part by part, as fast as the
- * receiver accepts it.
+ * The body of a long range response. It reads the range a second time, part by part, as fast as the
+ * receiver accepts it. Names in the code call a part a <em>piece</em>, and a <em>pair</em> is a key
+ * with its value.
  *
  * <p>gRPC needs the size before a message, so a first pass has already determined it. The content
- * of a range at a certain revision never changes, so each part can be read through a new view. No
- * view stays open while a slow receiver is awaited, so none holds memory. Compactions keep the
- * revision until the response is complete, within the limits of {@link HeldRevision}.
+ * of a range at a certain revision never changes, so each part can be read through a new view. A
+ * view is a pinned state of the store, and holds memory while it is open. None stays open during
+ * the wait for a slow receiver. Compactions keep the revision until the response is complete,
+ * within the limits of {@link HeldRevision}.
  *
  * <p>If there are many long lists, they take turns at preparing their next part. So they leave CPU
  * time for shorter requests.
@@ -44,10 +46,12 @@ import org.jspecify.annotations.Nullable;
  * a time.
  */
 public final class PacedRange implements ResponsePacer.Body {
-    /** Shorter responses are built in memory, except for the gateway. */
+    /** A gRPC response below this size is always built in memory as a whole. */
     private static final int BODY_BYTES_MIN = 1 << 20;
 
-    /** Longer responses are never built in memory, if they can be read in parts. */
+    /**
+     * A response above this size is never built in memory as a whole, if it can be read in parts.
+     */
     private static final int WHOLE_BYTES_MAX = 3 << 20;
 
     /**
@@ -56,6 +60,8 @@ public final class PacedRange implements ResponsePacer.Body {
      */
     private static final int BESIDE_PIECE_BYTES = 64 << 10;
 
+    // A response between the two sizes above is built as a whole while all responses together take
+    // at most 16 MiB, and at most an eighth of the memory budget.
     private static final long AT_ONCE_BYTES_MAX = 16 << 20;
     private static final int AT_ONCE_BUDGET_PARTS = 8;
 
@@ -63,7 +69,7 @@ public final class PacedRange implements ResponsePacer.Body {
     private static final int PIECE_BYTES = 512 << 10;
 
     /**
-     * Size of the parts for clients of the gateway; shorter responses are built in memory. The
+     * Size of the parts for clients of the JSON gateway; shorter responses are built in memory. The
      * parts are small, because many of these responses may wait for slow clients at the same time.
      * For gRPC, {@link UnreadResponses} limits that.
      */
@@ -98,6 +104,7 @@ public final class PacedRange implements ResponsePacer.Body {
 
     /**
      * @param held the revision being read; released when the response is complete or closed
+     * @param pace the call, which gives the scheduler's turns and tells when a gRPC client has room
      */
     public PacedRange(
             ServiceContext context,
@@ -108,6 +115,8 @@ public final class PacedRange implements ResponsePacer.Body {
         this.held = held;
         this.turns = context.threads().listTurns();
         this.memory = context.memory();
+        // A response that is not in key order reads its kept keys one by one, so it needs no range
+        // end.
         this.request =
                 found.keys().isEmpty() ? request : request.toBuilder().clearRangeEnd().build();
         this.found = found;
@@ -167,7 +176,7 @@ public final class PacedRange implements ResponsePacer.Body {
         int bytes = pieceBytes();
         memory.chargeBacklog(Use.READS, bytes);
         try {
-            write(out, null, receiver, GATEWAY_PIECE_BYTES);
+            write(out, /* direct= */ null, receiver, GATEWAY_PIECE_BYTES);
         } finally {
             memory.releaseBacklog(Use.READS, bytes);
         }
@@ -198,9 +207,11 @@ public final class PacedRange implements ResponsePacer.Body {
         long revision = held.revision();
         ByteString key = request.getKey();
         int left = pairs;
+        // How many bytes are written of a pair that needs several parts.
         int writtenOfPair = 0;
-        // All pairs of a part are checked, written or not. So a part reads about as many as fit.
-        int keys = Math.clamp((long) bytesMax * pairs / size + 1, 1, PIECE_KEYS);
+        // A pair that is read costs time even if it does not fit into the part. So read about as
+        // many as fit, going by their average size.
+        int keysPerPart = Math.clamp((long) bytesMax * pairs / size + 1, 1, PIECE_KEYS);
         while (left > 0) {
             out.flush();
             Runnable endTurn = awaitTurn(receiver, Math.min(size, bytesMax));
@@ -211,14 +222,15 @@ public final class PacedRange implements ResponsePacer.Body {
                 RangeQuery next =
                         RangeQueries.with(
                                 found.size().keys(),
-                                RangeQueries.of(request, key, Math.min(left, keys), revision));
+                                RangeQueries.of(
+                                        request, key, Math.min(left, keysPerPart), revision));
                 RangeResult piece = view.pieceWithin(next, bytesMax);
                 if (piece.size() == 0) {
                     throw new IOException("a range has changed at revision " + revision);
                 }
                 int written = 1;
                 if (piece.encodedSize(0) > bytesMax) {
-                    keys = 1;
+                    keysPerPart = 1;
                     writtenOfPair = RangeBody.writePart(piece, writtenOfPair, bytesMax, out);
                     if (writtenOfPair < piece.encodedSize(0)) {
                         continue;
@@ -226,9 +238,13 @@ public final class PacedRange implements ResponsePacer.Body {
                     writtenOfPair = 0;
                 } else {
                     written = RangeBody.writePairs(piece, bytesMax, out, direct);
-                    keys = written < piece.size() ? written : Math.min(2 * keys, PIECE_KEYS);
+                    keysPerPart =
+                            written < piece.size()
+                                    ? written
+                                    : Math.min(2 * keysPerPart, PIECE_KEYS);
                 }
                 left -= written;
+                // Continue at the smallest key after the last one that was written.
                 key = UnsafeByteOperations.unsafeWrap(piece.key(written - 1)).concat(KeyBytes.ZERO);
             } catch (MvccException compacted) {
                 throw new IOException("delayed a compaction for too long", compacted);

@@ -26,18 +26,22 @@ import org.jspecify.annotations.Nullable;
  * The body of a long response to a transaction that only reads.
  *
  * <p>The transaction runs as its {@link #outline}, in which the ranges only count their keys. That
- * decides the branch and finds all errors. The pairs are read while they are sent, one {@link
- * PacedRange} after another. Ranges that are not in key order stay in the outline as they are.
+ * decides the branch and finds all errors. The key-value pairs are read while they are sent, one
+ * {@link PacedRange} after another. Ranges that are not in key order stay in the outline as they
+ * are.
  */
 final class PacedTxn implements ResponsePacer.Body {
     /**
      * The response to one range.
      *
-     * @param start all of it, or only its header if {@code pairs} follows
+     * @param start the whole response, or only its header if {@code pairs} follows
+     * @param bytes the size of the whole response
      */
     private record Part(RangeResponse start, @Nullable PacedRange pairs, long bytes) {}
 
+    /** The fields of the response that come before the ranges. */
     private final TxnResponse start;
+
     private final List<Part> parts = new ArrayList<>();
     private long bytes;
 
@@ -46,7 +50,10 @@ final class PacedTxn implements ResponsePacer.Body {
         bytes = start.getSerializedSize();
     }
 
-    /** The same transaction without the pairs that can be read later. */
+    /**
+     * Returns the transaction in which each range whose pairs can be read later only counts its
+     * keys.
+     */
     static TxnRequest outline(TxnRequest request) {
         TxnRequest.Builder outline = request.toBuilder();
         outline.getSuccessBuilderList().forEach(PacedTxn::onlyCount);
@@ -79,7 +86,7 @@ final class PacedTxn implements ResponsePacer.Body {
         List<RequestOp> branch =
                 outlined.getSucceeded() ? request.getSuccessList() : request.getFailureList();
         PacedTxn txn = new PacedTxn(outlined.getSucceeded());
-        boolean isWhole = false;
+        boolean isComplete = false;
         try {
             for (int i = 0; i < branch.size(); i++) {
                 RangeResponse counted = outlined.getResponses(i).getResponseRange();
@@ -88,17 +95,20 @@ final class PacedTxn implements ResponsePacer.Body {
                     return null;
                 }
                 txn.parts.add(part);
+                // The range's response is a field of a ResponseOp, which is a field of the
+                // TxnResponse.
                 txn.bytes += fieldBytes(fieldBytes(part.bytes()));
             }
-            isWhole = true;
+            isComplete = true;
             return txn;
         } finally {
-            if (!isWhole) {
+            if (!isComplete) {
                 txn.close();
             }
         }
     }
 
+    /** Measures one range, and holds its revision. Returns null if that was compacted just now. */
     private static @Nullable Part part(
             ServiceContext context,
             RangeRequest range,
@@ -110,19 +120,23 @@ final class PacedTxn implements ResponsePacer.Body {
                         context.state().member()::showsLeasesOfKeys, RangeQueries.of(range));
         RangeSize size = new RangeSize(query);
         do {
+            // This throws if the call was cancelled or has timed out.
             call.pass();
         } while (isPaced(range) && size.addPiece(view));
         if (size.pairs() == 0) {
-            return new Part(counted, null, counted.getSerializedSize());
+            // The range has no pairs to read later, so the outline's response is complete.
+            return new Part(counted, /* pairs= */ null, counted.getSerializedSize());
         }
         RangeResponse header = RangeResponse.newBuilder().setHeader(counted.getHeader()).build();
         var found =
                 new PacedRange.Found(
-                        size, RangeBody.tail(size.more(), counted.getCount()), List.of());
+                        size,
+                        RangeBody.tail(size.more(), counted.getCount()),
+                        /* keys= */ List.of());
         long bytes = header.getSerializedSize() + found.bytes();
         if (bytes > Integer.MAX_VALUE) {
             // The caller refuses such a response by its size.
-            return new Part(header, null, bytes);
+            return new Part(header, /* pairs= */ null, bytes);
         }
         long revision = range.getRevision() > 0 ? range.getRevision() : view.revision();
         HeldRevision held = context.state().store().hold(revision);
@@ -136,7 +150,7 @@ final class PacedTxn implements ResponsePacer.Body {
         return 1 + CodedOutputStream.computeUInt64SizeNoTag(contentBytes) + contentBytes;
     }
 
-    /** How much memory its pairs take at a time while it is sent. */
+    /** The most memory that the pairs take at a time while this body is sent. */
     long pieceBytes() {
         long most = 0;
         for (Part part : parts) {
@@ -173,11 +187,12 @@ final class PacedTxn implements ResponsePacer.Body {
         write(out, pairs -> pairs.writeTo(out, receiver));
     }
 
-    private interface Writing {
-        void of(PacedRange pairs) throws IOException;
+    /** Writes the pairs of one range, either to a gRPC client or to the gateway. */
+    private interface PairWriter {
+        void write(PacedRange pairs) throws IOException;
     }
 
-    private void write(CodedOutputStream out, Writing writing) throws IOException {
+    private void write(CodedOutputStream out, PairWriter writer) throws IOException {
         try {
             start.writeTo(out);
             for (Part part : parts) {
@@ -185,7 +200,7 @@ final class PacedTxn implements ResponsePacer.Body {
                 begin(out, ResponseOp.RESPONSE_RANGE_FIELD_NUMBER, part.bytes());
                 part.start().writeTo(out);
                 if (part.pairs() != null) {
-                    writing.of(part.pairs());
+                    writer.write(part.pairs());
                 }
             }
         } finally {

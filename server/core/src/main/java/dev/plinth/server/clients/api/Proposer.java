@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
  * checks the size of each entry, and charges the entry to the memory budget until it is applied.
  */
 final class Proposer {
-    /** Receives a result. */
+    /**
+     * Receives the result of a proposal: either it was applied, or it has failed without a result
+     * from the log.
+     */
     interface Outcome {
         void applied(ApplyResult result);
 
@@ -33,8 +36,8 @@ final class Proposer {
         }
 
         /**
-         * The client's call that this outcome keeps in memory, so that it can be charged; null if
-         * there is none.
+         * The client's call that this outcome refers to; null if there is none. The proposal keeps
+         * that call in memory even if it is cancelled, so it is charged to the memory budget.
          */
         default @Nullable UnaryCall call() {
             return null;
@@ -56,7 +59,7 @@ final class Proposer {
     private final Consumer<RefusedException> failures;
 
     Proposer(LocalMember member, int requestBytesMax, MemoryBudget memory) {
-        this(member, requestBytesMax, memory, _ -> {});
+        this(member, requestBytesMax, memory, /* failures= */ _ -> {});
     }
 
     /**
@@ -84,7 +87,7 @@ final class Proposer {
         write(field, request, caller, new Response(call));
     }
 
-    /** Like the method above, but passes the result to {@code outcome}. */
+    /** Proposes a request like the method above, but passes the result to {@code outcome}. */
     void write(int field, MessageLite request, Caller caller, Outcome outcome)
             throws RefusedException {
         long id = member.nextRequestId();
@@ -125,6 +128,7 @@ final class Proposer {
      * Charges an entry to the memory budget. Call {@link #release} when its proposal is applied or
      * has failed.
      *
+     * @param length the entry's size. Its array may be longer, and the whole array is charged
      * @throws RefusedException if the entry is too large, or the disk or the budget has no room for
      *     it
      */
@@ -206,6 +210,7 @@ final class Proposer {
         }
     }
 
+    /** A proposal that releases its charges when it ends, and then passes the result on. */
     private final class Pending extends EntryProposal {
         private final Outcome outcome;
 
@@ -226,7 +231,7 @@ final class Proposer {
 
         @Override
         public void applied(ApplyResult result) {
-            end(null);
+            end(/* failure= */ null);
             outcome.applied(result);
         }
 

@@ -21,10 +21,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * One attempt to respond to a range. A short response is built at once. A long one is measured, and
  * read again while it is sent ({@link PacedRange}). If the call must wait for memory, the attempt
- * ends and holds nothing.
+ * ends and holds nothing, and {@code retry} starts the next one. A <em>view</em> is a pinned state
+ * of the store; a <em>held revision</em> only keeps compactions from deleting that revision.
  */
 final class RangeRead {
-    /** The array of a key that is kept, and the reference to it. */
+    /**
+     * The memory that a kept key takes besides its bytes: its array's header, and the reference to
+     * it.
+     */
     private static final int KEPT_KEY_BYTES = 24;
 
     private final ServiceContext context;
@@ -70,7 +74,13 @@ final class RangeRead {
             long nanos = context.measurements().clock().monotonicNanos() - startNanos;
             context.measurements()
                     .recorder()
-                    .read("range", request, 0, 0, nanos, /* isSuccess= */ false);
+                    .read(
+                            "range",
+                            request,
+                            /* responseCount= */ 0,
+                            /* responseBytes= */ 0,
+                            nanos,
+                            /* isSuccess= */ false);
             throw e;
         }
     }
@@ -85,19 +95,24 @@ final class RangeRead {
         HeldRevision held;
         try (ReadView view = store.read()) {
             long keys = ResponseSizes.heldKeys(query, view);
+            // Read at once if the range has few keys in memory at a time, or if it is sorted and
+            // has no filter. Otherwise, measure it first.
             if (keys <= ResponseSizes.AT_ONCE_KEYS
                     || !(RangeQueries.isInKeyOrder(query) || isFiltered())) {
-                long foundBytes = ResponseSizes.found(query, keys, 0);
+                long foundBytes = ResponseSizes.found(query, keys, /* copiedBytes= */ 0);
                 if (!call.permit().reserveOrWait(foundBytes, retry)) {
                     return true;
                 }
-                RangeResult result = view.rangeWithin(query, ResponseSizes.copiedMax(keys, 0));
+                RangeResult result =
+                        view.rangeWithin(
+                                query, ResponseSizes.copiedMax(keys, /* copiedBytes= */ 0));
                 if (result != null) {
                     return respond(result, foundBytes);
                 }
                 // The keys are far longer than usual, so they must be measured.
             }
-            if (!call.permit().reserveOrWait(PacedRange.pieceBytes(0), retry)) {
+            if (!call.permit()
+                    .reserveOrWait(PacedRange.pieceBytes(/* largestPairBytes= */ 0), retry)) {
                 return true;
             }
             current = view.revision();
@@ -110,6 +125,10 @@ final class RangeRead {
         return !query.filter().equals(RangeQuery.RevisionFilter.NONE);
     }
 
+    /**
+     * Holds the request's revision, or {@code current} if it names none. Returns null if that was
+     * compacted just now.
+     */
     private @Nullable HeldRevision hold(long current) {
         return store.hold(request.getRevision() > 0 ? request.getRevision() : current);
     }
@@ -119,6 +138,7 @@ final class RangeRead {
      * writes that go on meanwhile can reuse the index's memory.
      */
     private boolean readInPieces(HeldRevision held, long current) throws RefusedException {
+        // The same query, but at the held revision.
         RangeQuery fixed =
                 RangeQueries.with(
                         query.keys(),
@@ -139,8 +159,9 @@ final class RangeRead {
                 long count = size.more() || isFiltered() ? count(fixed, held) : size.pairs();
                 context.state().auth().checkUnchanged(caller);
                 var found =
-                        new PacedRange.Found(size, RangeBody.tail(size.more(), count), List.of());
-                isSending = sendPaced(held, current, found, 0);
+                        new PacedRange.Found(
+                                size, RangeBody.tail(size.more(), count), /* keys= */ List.of());
+                isSending = sendPaced(held, current, found, /* keyBytes= */ 0);
                 return true;
             }
         } finally {
@@ -172,6 +193,11 @@ final class RangeRead {
         }
     }
 
+    /**
+     * Sends a result, as a whole or in parts.
+     *
+     * @param foundBytes the memory that is already reserved for the result
+     */
     private boolean respond(RangeResult result, long foundBytes) throws RefusedException {
         context.state().auth().checkUnchanged(caller);
         RangeBody body = RangeBody.of(result);
@@ -180,6 +206,8 @@ final class RangeRead {
         }
         if (PacedRange.suits(body.bytes(), call.isOfGateway(), context.memory())) {
             long keyBytes = RangeQueries.isInKeyOrder(query) ? 0 : keptKeyBytes(result);
+            // In parts, a sorted response keeps all its keys. That saves memory only if they are a
+            // small part of it.
             if (keyBytes < body.bytes() / 2) {
                 return pace(result, foundBytes, keyBytes);
             }
@@ -215,6 +243,7 @@ final class RangeRead {
             for (int i = 0; i < result.size(); i++) {
                 keys.add(result.key(i));
             }
+            // This throws if a page from which the keys were read is damaged.
             result.recheck();
         }
         HeldRevision held = hold(result.revision());
@@ -228,7 +257,10 @@ final class RangeRead {
         return true;
     }
 
-    /** Returns whether the response has begun. It then owns the held revision. */
+    /**
+     * Starts to send the response in parts, and returns true. The response then owns {@code held}.
+     * Returns false if the call was refused or waits for memory.
+     */
     private boolean sendPaced(
             HeldRevision held, long current, PacedRange.Found found, long keyBytes) {
         long bytes = PacedRange.pieceBytes(found.size().largestPairBytes()) + keyBytes;
@@ -245,6 +277,7 @@ final class RangeRead {
         return true;
     }
 
+    /** Records the read for the metrics and the log of slow calls. */
     private void record(int pairs, int bytes) {
         long doneNanos = context.measurements().clock().monotonicNanos();
         call.read(startNanos, doneNanos);

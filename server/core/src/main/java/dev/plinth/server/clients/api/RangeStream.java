@@ -47,19 +47,23 @@ import org.jspecify.annotations.Nullable;
  * Serves the gRPC call {@code RangeStream}. It sends a range in parts, all at the revision of the
  * first one, as fast as the receiver accepts them.
  *
- * <p>Each part opens a new view, so a slow receiver does not pin any memory. Compactions keep the
- * revision until the last part, within the limits of {@link HeldRevision}; etcd ends the stream
- * instead. If any user's permissions change, the stream ends before the next part; etcd only checks
- * this after the last part. The number of keys per part depends on the size of the previous part,
- * but a part of several pairs is never larger than twice the target. Only the last part contains
- * the header, {@code more} and {@code count}, so all parts together equal the response of a normal
- * range.
+ * <p>Each part opens a new view (a pinned state of the store), so a slow receiver does not pin any
+ * memory. Compactions keep the revision until the last part, within the limits of {@link
+ * HeldRevision}; etcd ends the stream instead. If any user's permissions change, the stream ends
+ * before the next part; etcd only checks this after the last part. The number of keys per part
+ * depends on the size of the previous part, and aims at a <em>target</em> size of at most {@code
+ * --max-request-bytes}. A part of several key-value pairs is never larger than twice the target.
+ * Only the last part contains the header, {@code more} and {@code count}, so all parts together
+ * equal the response of a normal range.
  *
  * <p>A stream holds memory only for the part that its client has not taken yet. It asks for that
  * when it knows the size, and reads the part again if it had to wait.
  */
 final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
+    /** The number of keys in the first part. */
     private static final long FIRST_CHUNK_KEYS = 10;
+
+    /** The most keys of a sorted range, which must fit into one part. */
     private static final long SORTED_KEYS_MAX = 10_000;
 
     /**
@@ -67,6 +71,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
      */
     private static final int LONG_PARTS_BUDGET_PARTS = 4;
 
+    /** The target while responses take more of the budget than that. */
     private static final int SHORT_TARGET_BYTES = 128 << 10;
 
     /**
@@ -82,7 +87,12 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     private final int targetBytes;
     private final AuthStore auth;
     private final MemoryBudget memory;
+
+    /**
+     * The <em>list turns</em>, which limit how many long responses prepare a part at the same time.
+     */
     private final Semaphore turns;
+
     private final CallScheduler scheduler;
     private final Executor reads;
     private final Clock clock;
@@ -112,6 +122,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
     public void run(RangeRequest request, Caller caller, StreamSender sender)
             throws RefusedException, InterruptedException {
         auth.checkRead(caller, request.getKey(), request.getRangeEnd());
+        // Wait for the rate limits. Afterwards, they also count the bytes that were sent.
         LongConsumer limits = scheduler.awaitLimits(sender.call(), request);
         try {
             read(request, caller, sender);
@@ -166,8 +177,8 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         }
 
         /**
-         * Cancels the wait for more memory if the stream holds some. Returns whether it has done
-         * so, and the caller should try a shorter part.
+         * Cancels the wait for more memory if the stream holds some. Returns true if no wait
+         * remains; the caller should then try a shorter part.
          */
         boolean settlesForLess() {
             if (held.holdsAny()) {
@@ -176,7 +187,10 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             return !lacksMemory();
         }
 
-        /** Returns false if the part must be read again after {@link #awaitRoom}. */
+        /**
+         * Sends the part if its memory is free. Otherwise returns false, and the part must be read
+         * again after {@link #awaitRoom}.
+         */
         boolean trySend(EncodedResponse part) {
             // Even the smallest budget must let a stream through.
             long bytes = Math.min(part.size(), memory.limitBytes() / 2);
@@ -206,7 +220,9 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
 
     private void sendSorted(RangeRequest request, Caller caller, Output output)
             throws RefusedException {
-        // Without an order, a range sorts only one key more than its limit.
+        // The request has a sort target but no sort order. Such a range takes the first limit + 1
+        // keys in key order, and sorts only those. Read them unsorted first, to see whether they
+        // fit into one part.
         long limit = request.getLimit() > 0 ? request.getLimit() : Long.MAX_VALUE;
         RangeRequest unsorted = request.toBuilder().clearSortTarget().clearKeysOnly().build();
         try (ReadView view = store.read()) {
@@ -226,6 +242,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         }
     }
 
+    /** Reads the whole range, and returns it as the only message of the stream. */
     private EncodedResponse whole(RangeRequest request, Caller caller, ReadView view)
             throws RefusedException {
         RangeResult result = view.range(RangeQueries.of(request));
@@ -333,6 +350,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                 });
     }
 
+    /** Sends a range in key order, part by part. */
     private void chunks(RangeRequest request, Caller caller, Output output)
             throws RefusedException, InterruptedException {
         Start start = start(request);
@@ -362,7 +380,9 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                 long current = view.revision();
                 long wanted = request.getRevision() > 0 ? request.getRevision() : current;
                 // This throws if the revision was compacted or is in the future.
-                var _ = view.piece(RangeQueries.of(request, request.getKey(), 1, wanted));
+                var _ =
+                        view.piece(
+                                RangeQueries.of(request, request.getKey(), /* limit= */ 1, wanted));
                 HeldRevision held = store.hold(wanted);
                 if (held != null) {
                     return new Start(held, current);
@@ -378,9 +398,16 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         private final Caller caller;
         private final Output output;
         private final Start start;
+
+        /** Where the next part begins. */
         private ByteString key;
+
+        /** How many more keys the request's limit allows. */
         private long left;
+
+        /** How many keys to read for the next part. */
         private long keys = FIRST_CHUNK_KEYS;
+
         private long delivered;
         private int target;
         boolean isComplete;
@@ -403,17 +430,19 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         }
 
         void sendNext() throws RefusedException {
-            long pinned = start.held().revision();
+            long heldRevision = start.held().revision();
             if (!output.lacksMemory()) {
-                // After a wait, the part must have the size for which the memory has come.
+                // Keep the old target after a wait for memory, because that memory was reserved for
+                // it.
                 target = targetFor();
             }
             try (ReadView view = start.held().read()) {
-                RangeResult result = part(request, key, Math.min(keys, left), pinned, target, view);
+                RangeResult result =
+                        part(request, key, Math.min(keys, left), heldRevision, target, view);
                 auth.checkUnchanged(caller);
                 int size = result.size();
                 if (!result.more() || left == size) {
-                    long count = delivered + rest(request, key, pinned, view, result);
+                    long count = delivered + rest(request, key, heldRevision, view, result);
                     isComplete =
                             trySend(chunk(start.current(), RangeBody.last(result, count)), size);
                     return;
@@ -425,6 +454,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                 left -= size;
                 delivered += size;
                 key = UnsafeByteOperations.unsafeWrap(result.key(size - 1)).concat(KeyBytes.ZERO);
+                // Double the number of keys while parts have less than half of the target size.
                 keys = body.size() < target / 2 ? 2L * size : size;
             }
         }
@@ -446,27 +476,31 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
             RangeRequest request,
             ByteString key,
             long keys,
-            long pinned,
+            long heldRevision,
             int target,
             ReadView view) {
         RangeResult result =
-                view.pieceWithin(RangeQueries.of(request, key, keys, pinned), 2L * target);
+                view.pieceWithin(RangeQueries.of(request, key, keys, heldRevision), 2L * target);
         while (result.size() > 1 && RangeBody.pairs(result).bytes() > 2L * target) {
-            result = view.piece(RangeQueries.of(request, key, result.size() / 2, pinned));
+            result = view.piece(RangeQueries.of(request, key, result.size() / 2, heldRevision));
         }
         return result;
     }
 
     /** The number of keys from {@code key} on, where the last part begins. */
     private static long rest(
-            RangeRequest request, ByteString key, long pinned, ReadView view, RangeResult last) {
+            RangeRequest request,
+            ByteString key,
+            long heldRevision,
+            ReadView view,
+            RangeResult last) {
         return last.more()
                 ? view.range(
                                 RangeQueries.of(
                                         request.toBuilder().setCountOnly(true).build(),
                                         key,
-                                        0,
-                                        pinned))
+                                        /* limit= */ 0,
+                                        heldRevision))
                         .count()
                 : last.count();
     }
@@ -482,7 +516,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
         return hasRoom ? targetBytes : Math.min(targetBytes, SHORT_TARGET_BYTES);
     }
 
-    /** A message whose range response has a header. */
+    /** Builds a message of the stream whose range response has a header. */
     private EncodedResponse chunk(long revision, ResponseBody body) {
         EncodedResponse range =
                 EncodedResponse.of(
@@ -497,6 +531,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
                 });
     }
 
+    /** Builds the body of a message of the stream whose range response has no header. */
     private static ResponseBody wrapped(ResponseBody body) {
         return new Nested(body.size()) {
             @Override
@@ -525,7 +560,7 @@ final class RangeStream implements ServerStreamHandler.Method<RangeRequest> {
 
         @Override
         public void writeTo(CodedOutputStream out) throws IOException {
-            writeTo(out, null);
+            writeTo(out, /* direct= */ null);
         }
 
         @Override

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates how much memory a response will need, before creating it. The estimate itself holds no
- * more than {@value #AT_ONCE_KEYS} keys at a time. Any thread.
+ * more than {@value #AT_ONCE_KEYS} keys at a time. A <em>pair</em> is a key with its value, and a
+ * range <em>holds</em> the keys that it has in memory at the same time. Any thread.
  */
 final class ResponseSizes {
     /** A range that may hold more keys than this is measured in pieces before it is read. */
@@ -29,6 +30,7 @@ final class ResponseSizes {
     /** Memory per key that a range has found, in arrays that grow. */
     private static final int FOUND_BYTES = 72;
 
+    /** Further memory per key if a range is sorted by something other than the key. */
     private static final int SORTED_BYTES = 36;
 
     /**
@@ -37,6 +39,7 @@ final class ResponseSizes {
      */
     private static final int COPY_BYTES = 48;
 
+    /** The assumed size of such a copy until the keys are measured. */
     private static final int USUAL_COPIED_BYTES = 64;
 
     /**
@@ -48,6 +51,7 @@ final class ResponseSizes {
     /** The objects of a watch event. It has its key three times: plain, encoded and as sent. */
     private static final int EVENT_BYTES = 80;
 
+    /** How many of a deletion's first keys are read as a sample. */
     private static final int SAMPLED_KEYS = 64;
 
     /**
@@ -61,13 +65,14 @@ final class ResponseSizes {
     private final int prepaidBytes;
 
     ResponseSizes(Predicate<byte[]> isWatched, long budgetBytes) {
-        this(isWatched, budgetBytes, 0);
+        this(isWatched, budgetBytes, /* prepaidBytes= */ 0);
     }
 
     /**
+     * @param isWatched whether a key has a watcher
      * @param budgetBytes a write that needs more is refused, so it is not measured to its end
-     * @param prepaidBytes how much of each value that a put with {@code ignore_value} keeps is left
-     *     out of the estimate, because the caller charges it
+     * @param prepaidBytes a put with {@code ignore_value} writes the stored value again. This much
+     *     of each such value is left out of the estimate, because the caller charges it
      */
     ResponseSizes(Predicate<byte[]> isWatched, long budgetBytes, int prepaidBytes) {
         this.prepaidBytes = prepaidBytes;
@@ -78,7 +83,8 @@ final class ResponseSizes {
     /** The most keys that a range holds at a time. Counting ignores its filter. */
     static long heldKeys(RangeQuery query, ReadView view) {
         long keysMax = query.heldKeysMax();
-        // At an older revision, counting visits all keys.
+        // Count only if the upper bound is large. At an older revision, counting visits all keys,
+        // so the threshold is higher there.
         if (keysMax <= (query.revision() > 0 ? AT_ONCE_KEYS : UNCOUNTED_KEYS_MAX)) {
             return keysMax;
         }
@@ -108,17 +114,17 @@ final class ResponseSizes {
     }
 
     /** Memory for the pairs of a transaction that only reads, whichever branch it takes. */
-    static long readBytes(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
+    static long readBytes(TxnRequest request, ReadView view, CancellationCheck cancellation) {
         return Math.max(
-                readBytes(request.getSuccessList(), view, checkpoint),
-                readBytes(request.getFailureList(), view, checkpoint));
+                readBytes(request.getSuccessList(), view, cancellation),
+                readBytes(request.getFailureList(), view, cancellation));
     }
 
     private static long readBytes(
-            List<RequestOp> ranges, ReadView view, CancellationCheck checkpoint) {
+            List<RequestOp> ranges, ReadView view, CancellationCheck cancellation) {
         long bytes = 0;
         for (RequestOp op : ranges) {
-            checkpoint.pass();
+            cancellation.pass();
             bytes += responseBytes(RangeQueries.of(op.getRequestRange()), view);
         }
         return bytes;
@@ -127,22 +133,22 @@ final class ResponseSizes {
     /**
      * Memory for the pairs that a writing transaction returns or copies, whichever branch it takes.
      */
-    long responseBytes(TxnRequest request, ReadView view, CancellationCheck checkpoint) {
+    long responseBytes(TxnRequest request, ReadView view, CancellationCheck cancellation) {
         List<RequestOp> success = request.getSuccessList();
         List<RequestOp> failure = request.getFailureList();
         return Math.max(
-                responseBytes(success, BranchPuts.of(success), view, checkpoint),
-                responseBytes(failure, BranchPuts.of(failure), view, checkpoint));
+                responseBytes(success, BranchPuts.of(success), view, cancellation),
+                responseBytes(failure, BranchPuts.of(failure), view, cancellation));
     }
 
     private long responseBytes(
             List<RequestOp> branch,
             @Nullable BranchPuts puts,
             ReadView view,
-            CancellationCheck checkpoint) {
+            CancellationCheck cancellation) {
         long bytes = 0;
         for (RequestOp op : branch) {
-            checkpoint.pass();
+            cancellation.pass();
             bytes +=
                     switch (op.getRequestCase()) {
                         case REQUEST_RANGE -> responseBytes(op.getRequestRange(), puts, view);
@@ -157,12 +163,12 @@ final class ResponseSizes {
                                                 op.getRequestTxn().getSuccessList(),
                                                 puts,
                                                 view,
-                                                checkpoint),
+                                                cancellation),
                                         responseBytes(
                                                 op.getRequestTxn().getFailureList(),
                                                 puts,
                                                 view,
-                                                checkpoint));
+                                                cancellation));
                         case REQUEST_NOT_SET -> 0;
                     };
             if (bytes > budgetBytes) {
@@ -174,13 +180,17 @@ final class ResponseSizes {
 
     private static long responseBytes(
             RangeRequest range, @Nullable BranchPuts puts, ReadView view) {
-        // A future revision may exist when the transaction is applied.
+        // A future revision may exist by the time the transaction is applied. Estimate it by the
+        // current one (0).
         long revision = range.getRevision() > view.revision() ? 0 : range.getRevision();
         RangeQuery query = RangeQueries.of(range, range.getKey(), range.getLimit(), revision);
         return responseBytes(query, view) + (puts == null ? 0 : puts.returnedBytes(range));
     }
 
-    /** Includes a value that the put keeps, because applying it writes that value again. */
+    /**
+     * Memory for the previous pair that a put returns. With {@code ignore_value}, this includes the
+     * stored value, because applying the put writes it again.
+     */
     long responseBytes(PutRequest request, ReadView view) {
         if (!request.getPrevKv() && !request.getIgnoreValue()) {
             return 0;
@@ -196,14 +206,21 @@ final class ResponseSizes {
         byte[] end = RangeQueries.end(request.getRangeEnd());
         long bytes = end == null ? 0 : deletion(request, view);
         if (request.getPrevKv() && bytes <= budgetBytes) {
-            bytes += responseBytes(RangeQuery.of(request.getKey().toByteArray(), end, 0, 0), view);
+            bytes +=
+                    responseBytes(
+                            RangeQuery.of(
+                                    request.getKey().toByteArray(),
+                                    end,
+                                    /* limit= */ 0,
+                                    /* revision= */ 0),
+                            view);
         }
         return bytes;
     }
 
     /**
-     * Memory for deleting a range of keys, including their watch events. One of the first keys
-     * decides whether all count as watched.
+     * Memory for deleting a range of keys, including their watch events. All keys count as watched
+     * if the last key of a small sample is watched.
      */
     private long deletion(DeleteRangeRequest request, ReadView view) {
         RangeRequest keys =
@@ -212,12 +229,13 @@ final class ResponseSizes {
                         .setRangeEnd(request.getRangeEnd())
                         .setKeysOnly(true)
                         .build();
-        RangeQuery first = RangeQueries.of(keys, keys.getKey(), SAMPLED_KEYS, 0);
+        RangeQuery first = RangeQueries.of(keys, keys.getKey(), SAMPLED_KEYS, /* revision= */ 0);
         RangeResult sample = view.pieceWithin(first, RangeSize.PIECE_COPIED_BYTES);
         if (sample.size() == 0) {
             return 0;
         }
         boolean hasEvents = isWatched.test(sample.key(sample.size() - 1));
+        // The deletion has each key once, and its event three times more.
         int keyCopies = hasEvents ? 4 : 1;
         long count = sample.more() ? count(first, view) : sample.size();
         long fixedBytes = count * (DELETED_BYTES + (hasEvents ? EVENT_BYTES : 0));
@@ -246,9 +264,11 @@ final class ResponseSizes {
         try {
             long keysMax = query.heldKeysMax();
             RangeResult result =
-                    keysMax <= AT_ONCE_KEYS ? view.rangeWithin(query, copiedMax(keysMax, 0)) : null;
+                    keysMax <= AT_ONCE_KEYS
+                            ? view.rangeWithin(query, copiedMax(keysMax, /* copiedBytes= */ 0))
+                            : null;
             if (result != null) {
-                return found(query, Math.min(keysMax, result.count()), 0)
+                return found(query, Math.min(keysMax, result.count()), /* copiedBytes= */ 0)
                         + RangeSize.of(query, result).decodedBytes();
             }
             RangeSize all = measure(query, view);

@@ -57,7 +57,10 @@ public final class Services {
             insightCalls;
     private final Callers callers;
     private final LeaderMonitor leaderMonitor;
+
+    /** The methods bound so far. {@link #methods} adds those for health, locks and elections. */
     private final List<ServedMethod> own = new ArrayList<>();
+
     private final ServingState serving;
 
     /**
@@ -67,11 +70,14 @@ public final class Services {
      *     defragmentation
      */
     public Services(ServiceContext context, boolean stopsOnDefrag) {
-        this(context, stopsOnDefrag, Map.of());
+        this(context, stopsOnDefrag, /* insightCalls= */ Map.of());
         var _ = startTimers();
     }
 
-    /** For a member whose extensions serve these {@link InsightCalls}. This starts no timer. */
+    /**
+     * Creates the services of a member whose extensions serve these {@link InsightCalls}. The
+     * caller must call {@link #startTimers}.
+     */
     public Services(
             ServiceContext context,
             boolean stopsOnDefrag,
@@ -125,7 +131,10 @@ public final class Services {
         bindAuth();
     }
 
-    /** Serves an extension's stream to root. Call this before {@link #methods}. */
+    /**
+     * Serves an extension's server-streaming method, only to the user root. Call this before {@link
+     * #methods}.
+     */
     public void addStream(
             MethodDescriptor<StringValue, ?> method, ServerStreamHandler.Method<StringValue> run) {
         serverStream(
@@ -156,10 +165,9 @@ public final class Services {
     }
 
     /**
-     * All methods, with those of locks and elections.
+     * Returns all methods, including those for health, locks and elections.
      *
-     * @param tracing observes the calls that locks and elections make, which are no calls of
-     *     clients
+     * @param tracing observes the internal calls that locks and elections make
      */
     public List<ServedMethod> methods(Function<MethodDescriptor<?, ?>, Meter> tracing) {
         Log log = context.measurements().log();
@@ -176,6 +184,7 @@ public final class Services {
                         .methods()) {
             all.add(new ServedMethod(method.descriptor(), guard.before(method.handler())));
         }
+        // A keyspace's policy limits its open calls, so each call is charged to that quota.
         if (quota.isBounded()) {
             all.replaceAll(method ->
                     OpenCallCharge.around(
@@ -186,7 +195,7 @@ public final class Services {
 
     /**
      * Binds the methods for keys, watches and leases. Ranges, writes, watches and renewals start on
-     * the event loop, and pass long work on themselves.
+     * the event loop, and move their long work to other threads by themselves.
      */
     private void bindKeys() {
         keys(KVGrpc.getRangeMethod(), KvCall.Kind.RANGE);
@@ -227,7 +236,8 @@ public final class Services {
                 MaintenanceGrpc.getSnapshotMethod(),
                 /* allowedOnLearner= */ true,
                 new SnapshotStream(context));
-        // These show keys and names. They use the member's own state, so they need no quorum.
+        // These show keys and names, so only root may call them. They use the member's own state,
+        // so they need no quorum.
         insightCalls.forEach((method, handler) -> alsoOnLearner(method, forRoot(handler)));
     }
 
@@ -305,18 +315,21 @@ public final class Services {
 
     private <Q extends Message> void unary(
             MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
-        unary(method, false, context.threads().background(), start);
+        unary(method, /* allowedOnLearner= */ false, context.threads().background(), start);
     }
 
     private <Q extends Message> void alsoOnLearner(
             MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
-        unary(method, true, context.threads().background(), start);
+        unary(method, /* allowedOnLearner= */ true, context.threads().background(), start);
     }
 
-    /** For a method that reads or writes the whole database without a pause. */
+    /**
+     * Binds a method that reads or writes the whole database, and so runs on the threads for long
+     * computations.
+     */
     private <Q extends Message> void computing(
             MethodDescriptor<Q, ?> method, UnaryHandler.Method<Q> start) {
-        unary(method, false, context.threads().computations(), start);
+        unary(method, /* allowedOnLearner= */ false, context.threads().computations(), start);
     }
 
     private <Q extends Message> void unary(

@@ -44,23 +44,30 @@ final class ServingState {
         this.stopsOnDefrag = stopsOnDefrag;
     }
 
-    /** The service. It knows only the empty name, which stands for the whole server. */
+    /**
+     * Returns the methods of the health service. It knows only the empty name, which stands for the
+     * whole server.
+     */
     List<ServedMethod> methods(MemoryBudget memory, Log log) {
         var check = HealthGrpc.getCheckMethod();
         var requests = RequestDecoder.of(check);
+        // grpc-java has no descriptor for the method List, so derive one from that of Check.
         var list = check.toBuilder().setFullMethodName(HealthGrpc.SERVICE_NAME + "/List").build();
         return List.of(
                 new ServedMethod(
-                        check, new SimpleHandler<>(memory, log, null, requests, this::check)),
+                        check,
+                        new SimpleHandler<>(
+                                memory, log, /* executor= */ null, requests, this::check)),
                 new ServedMethod(
                         HealthGrpc.getWatchMethod(),
-                        new SimpleHandler<>(memory, log, null, requests, this::watch)),
+                        new SimpleHandler<>(
+                                memory, log, /* executor= */ null, requests, this::watch)),
                 new ServedMethod(
                         list,
                         new SimpleHandler<>(
                                 memory,
                                 log,
-                                null,
+                                /* executor= */ null,
                                 requests,
                                 (_, call) -> call.call().respond(EncodedResponse.of(list())))));
     }
@@ -94,8 +101,9 @@ final class ServingState {
     }
 
     /**
-     * A {@code HealthListResponse}, which grpc-java lacks. The entry of its map is encoded like an
-     * {@link Any}: a string, and a message.
+     * Builds a message with the encoding of a {@code HealthListResponse}, which grpc-java lacks.
+     * That is a map with one entry here. The entry is encoded like an {@link Any}, with an empty
+     * name and the status, and the map's field like a {@link BytesValue}.
      */
     private synchronized BytesValue list() {
         return BytesValue.of(
@@ -104,12 +112,12 @@ final class ServingState {
 
     synchronized void defragBegun() {
         running++;
-        tell();
+        updateStatus();
     }
 
     synchronized void defragEnded() {
         running--;
-        tell();
+        updateStatus();
     }
 
     /**
@@ -117,11 +125,11 @@ final class ServingState {
      */
     synchronized void look(LocalMember member) {
         isDamaged = member.damage() != null && member.members().size() > 1;
-        tell();
+        updateStatus();
     }
 
     /** Works out the status, and sends it to the watching calls if it has changed. */
-    private void tell() {
+    private void updateStatus() {
         boolean isStopped = isDamaged || (stopsOnDefrag && running > 0);
         ServingStatus now = isStopped ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;
         if (now != status) {

@@ -42,15 +42,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Serves the gRPC call {@code Snapshot}: it sends the database file as it was at one moment, in
- * these messages.
+ * these messages:
  *
  * <pre>
  *  blob of 32 KiB, remaining = rest | … | last blob, remaining 0 | SHA-256 of all, remaining 0
  * </pre>
  *
- * <p>Reads a pinned version of the file as fast as the receiver accepts it, a few blobs in each
- * turn among the reads. While clients write, it leaves them processor time, see {@link
- * BackgroundThrottle}.
+ * <p>It reads a pinned version of the file as fast as the receiver accepts it. The scheduler treats
+ * it like a long read: it sends a few blobs in each <em>turn</em>, which is a permission to run.
+ * While clients write, it leaves them processor time; see {@link BackgroundThrottle}.
  */
 public final class SnapshotStream implements ServerStreamHandler.Method<SnapshotRequest> {
     private static final int BLOB_BYTES = 32 << 10;
@@ -70,7 +70,10 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     private final Log log;
     private final UnaryScheduler scheduler;
 
-    /** Null if the policy does not charge buffers. */
+    /**
+     * The budget that pays for the stream's buffers; null if the store does not charge them, as the
+     * main store does not.
+     */
     private final @Nullable MemoryBudget memory;
 
     SnapshotStream(ServiceContext context) {
@@ -78,6 +81,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
     }
 
     /**
+     * @param context the store whose database is sent
      * @param called the store whose client has made the call, and pays for it
      */
     private SnapshotStream(ServiceContext context, ServiceContext called) {
@@ -101,8 +105,8 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
 
     /**
      * Sends a keyspace's snapshot to a client of the main store. One more blob follows, with the
-     * big-endian CRC-32C of all others, which a short-lived JVM checks much faster than a SHA-256.
-     * The caller must have checked the user.
+     * big-endian CRC-32C of all other blobs, which a short-lived JVM such as the command-line tool
+     * checks much faster than a SHA-256. The caller must have checked the user.
      */
     public static void sendOf(ServiceContext keyspace, ServiceContext main, StreamSender sender)
             throws RefusedException, InterruptedException {
@@ -114,18 +118,20 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
             throws RefusedException, InterruptedException {
         auth.checkAdmin(caller);
         if (memory == null) {
-            stream(sender, null);
+            stream(sender, /* crc= */ null);
             return;
         }
         try (StreamMemory held = new StreamMemory(memory, sender)) {
             if (held.reserve(STREAM_BYTES)) {
-                stream(sender, null);
+                stream(sender, /* crc= */ null);
             }
         }
     }
 
     private void stream(StreamSender sender, @Nullable Checksum crc)
             throws RefusedException, InterruptedException {
+        // Followers may have acknowledged entries that this leader has not applied yet. Wait
+        // briefly for them.
         EarlyCommits.caughtUp(member).join();
         String version = Objects.requireNonNullElse(member.storageVersion(), "");
         long startNanos = clock.monotonicNanos();
@@ -226,7 +232,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
                 crc.update(blob, 0, filled);
             }
             remaining -= filled;
-            // The array may be used again, because a call has encoded a message when it returns.
+            // The array may be used again, because the message is encoded before send returns.
             send(UnsafeByteOperations.unsafeWrap(blob, 0, filled), remaining);
             filled = 0;
         }
@@ -236,13 +242,13 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
                 flush();
             }
             byte[] hash = digest.digest();
-            send(ByteString.copyFrom(hash), 0);
+            send(ByteString.copyFrom(hash), /* bytesRemaining= */ 0);
             if (crc != null) {
                 crc.update(hash);
                 ByteBuffer value = ByteBuffer.allocate(Integer.BYTES).putInt((int) crc.getValue());
-                send(ByteString.copyFrom(value.flip()), 0);
+                send(ByteString.copyFrom(value.flip()), /* bytesRemaining= */ 0);
             }
-            leave();
+            endTurnIfAny();
         }
 
         private void send(ByteString bytes, long bytesRemaining) throws IOException {
@@ -254,7 +260,8 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
                             .build();
             try {
                 if (endTurn == null) {
-                    // Before the turn, so that a slow receiver holds none.
+                    // Wait for the receiver before taking the turn, so that a slow receiver holds
+                    // none.
                     if (!sender.awaitRoom()) {
                         throw new ClosedChannelException();
                     }
@@ -264,7 +271,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
                 sender.sendAtOnce(EncodedResponse.withoutHeader(ResponseBody.of(response)));
                 turnBytes += bytes.size();
                 if (turnBytes >= BackgroundThrottle.BURST_BYTES) {
-                    leave();
+                    endTurnIfAny();
                     throttle.sent(turnBytes);
                 }
             } catch (InterruptedException e) {
@@ -272,7 +279,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
             }
         }
 
-        private void leave() {
+        private void endTurnIfAny() {
             if (endTurn != null) {
                 endTurn.run();
                 endTurn = null;
@@ -294,7 +301,7 @@ public final class SnapshotStream implements ServerStreamHandler.Method<Snapshot
 
         @Override
         public void close() {
-            leave();
+            endTurnIfAny();
         }
     }
 }

@@ -36,7 +36,9 @@ public final class SpaceCheck {
         this.quota = quota;
         this.alarms = alarms;
         this.member = member;
-        this.proposer = new Proposer(member, Integer.MAX_VALUE, MemoryBudget.unbounded());
+        this.proposer =
+                new Proposer(
+                        member, /* requestBytesMax= */ Integer.MAX_VALUE, MemoryBudget.unbounded());
     }
 
     void check(long chargeBytes) throws RefusedException {
@@ -55,7 +57,8 @@ public final class SpaceCheck {
         if (!isProposed.compareAndSet(false, true)) {
             return;
         }
-        // Only now, because an earlier proposal may just have activated it.
+        // Check this only after setting the flag, because an earlier proposal may just have
+        // activated the alarm.
         if (alarms.isActive(AlarmType.NOSPACE, member.memberId())) {
             isProposed.set(false);
             return;

@@ -47,9 +47,10 @@ import org.jspecify.annotations.Nullable;
  * Serves the gRPC call {@code Watch}. It is a stream in both directions: the client creates and
  * cancels watchers on it, and gets the events of all of them.
  *
- * <p>The call passes in one request at a time. The store's watch hub passes events to the stream's
- * {@link WatchOutbox} on its own threads. A client that half-closes the call sends no more
- * requests, but still gets events.
+ * <p>The call passes in one request at a time. The store's <em>watch hub</em> matches changes with
+ * watchers. On its own threads, it passes their events to the stream's {@link WatchOutbox}, which
+ * queues and sends them. A client that half-closes the call sends no more requests, but still gets
+ * events.
  */
 final class WatchHandler implements Call.Handler {
     private static final RequestDecoder<WatchRequest> REQUESTS =
@@ -112,7 +113,10 @@ final class WatchHandler implements Call.Handler {
         final ActiveWatcher description;
         final long bytes;
 
-        /** Whether no event was sent since the last tick. Only then a notification is useful. */
+        /**
+         * Whether no event was sent since the progress timer last fired. Only then is a progress
+         * notification useful.
+         */
         volatile boolean quiet = true;
 
         Watcher(WatchCreateRequest request, ActiveWatcher description, long bytes) {
@@ -124,8 +128,9 @@ final class WatchHandler implements Call.Handler {
     }
 
     /**
-     * A stream: receives the client's requests and the hub's events. The hub's methods return
-     * whether the outbox has taken what they bring. If not, the hub offers events again later.
+     * A stream: receives the client's requests and the hub's events. The methods that the hub calls
+     * return whether the outbox has accepted the message. If not, the hub offers events again
+     * later. {@code call} and {@code permit}, which tracks what the call holds, are inherited.
      */
     private final class Stream extends RequestReader
             implements WatchSink, CallObservers.WatcherSource {
@@ -139,7 +144,10 @@ final class WatchHandler implements Call.Handler {
         private @Nullable Future<?> progressTimer;
         private boolean hasEnded;
 
-        /** Whether bulk events came since the last flush. Guarded by the hub's lock. */
+        /**
+         * Whether bulk events came since the last flush: events from the history, or from a commit
+         * for many watchers. Guarded by the hub's lock.
+         */
         private boolean hasBulk;
 
         /**
@@ -148,14 +156,19 @@ final class WatchHandler implements Call.Handler {
          */
         private @Nullable Watcher creating;
 
-        /** The request that is being handled, and whether its limits have counted it. */
+        /** The request that is being handled. */
         private WatchRequest request = WatchRequest.getDefaultInstance();
 
+        /**
+         * Whether the rate limits have counted that request, or need not. They count only
+         * creations.
+         */
         private boolean isCounted;
 
         Stream(Call call) {
             super(call, context.memory());
             this.origin = Client.of(call).origin();
+            // The scheduler's share for this connection and user; null if calls are not scheduled.
             Flow flow = context.scheduler().flowOf(call);
             WatchHub hub = context.state().store().watchHub();
             this.stream = flow == null ? hub.open(this) : hub.open(this, flow.user(), flow);
@@ -176,7 +189,8 @@ final class WatchHandler implements Call.Handler {
 
         @Override
         public void fail(Status status) {
-            // At once, so that nothing follows a message that was lost.
+            // End the outbox before waiting for the hub, so that nothing follows a message that was
+            // lost.
             outbox.end(status);
             withHub(this::leave);
         }
@@ -216,15 +230,22 @@ final class WatchHandler implements Call.Handler {
             }
         }
 
-        /** Only the watcher fails. The stream and its other watchers go on. */
+        /**
+         * Refuses the current request. Only its watcher fails; the stream and its other watchers go
+         * on.
+         */
         @Override
         public void refuse(RefusedException reason) {
             refuse(ErrorMapping.rendered(reason));
-            report(request.getCreateRequest(), null, ErrorMapping.status(reason));
+            report(request.getCreateRequest(), /* user= */ null, ErrorMapping.status(reason));
             request = WatchRequest.getDefaultInstance();
             sendAndReadOn();
         }
 
+        /**
+         * Handles the current request once the scheduler lets it run. Runs again after a wait for a
+         * rate limit.
+         */
         @Override
         protected void resume() {
             WatchRequest next = request;
@@ -268,6 +289,7 @@ final class WatchHandler implements Call.Handler {
         private void handle(WatchRequest next) {
             switch (next.getRequestUnionCase()) {
                 case CREATE_REQUEST -> {
+                    // This finishes the request itself, possibly later.
                     create(next.getCreateRequest());
                     return;
                 }
@@ -289,14 +311,15 @@ final class WatchHandler implements Call.Handler {
         }
 
         /**
-         * Responds to the request, then reads the next one. This may happen on another thread, if
-         * this member does not know the caller's token yet. Requests are answered in their order.
+         * Creates a watcher, responds, and then reads the next request. This may happen on another
+         * thread, if this member does not know the caller's token yet. Requests are answered in
+         * their order.
          */
         private void create(WatchCreateRequest request) {
             if (request.getStartRevision() < 0) {
                 // etcd gives the same response.
                 refuse(EtcdError.COMPACTED.text());
-                report(request, null, EtcdError.COMPACTED.status());
+                report(request, /* user= */ null, EtcdError.COMPACTED.status());
                 sendAndReadOn();
                 return;
             }
@@ -310,11 +333,12 @@ final class WatchHandler implements Call.Handler {
                     },
                     reason -> {
                         refuse(ErrorMapping.rendered(reason));
-                        report(request, null, ErrorMapping.status(reason));
+                        report(request, /* user= */ null, ErrorMapping.status(reason));
                         sendAndReadOn();
                     });
         }
 
+        /** Tells the observers, such as the audit log, about a request to create a watcher. */
         private void report(WatchCreateRequest request, @Nullable String user, Status status) {
             if (observers.isActive()) {
                 long now = context.measurements().clock().monotonicNanos();
@@ -368,6 +392,7 @@ final class WatchHandler implements Call.Handler {
             }
         }
 
+        /** Queues the response that says that a watcher was not created. */
         private void refuse(String reason) {
             outbox.offerResponse(
                     context.state().store().currentRevision(),
@@ -432,7 +457,8 @@ final class WatchHandler implements Call.Handler {
         @Override
         public boolean compacted(long watchId, long compactRevision) {
             // As in etcd, the header of this response contains no revision.
-            outbox.offerResponse(0, WatchSender.compacted(watchId, compactRevision));
+            outbox.offerResponse(
+                    /* revision= */ 0, WatchSender.compacted(watchId, compactRevision));
             return true;
         }
 
@@ -475,8 +501,9 @@ final class WatchHandler implements Call.Handler {
 
         /**
          * Sends progress notifications before the connection ends. A client resumes a watch after
-         * the last revision that it has heard of. For keys that rarely change, that revision may be
-         * compacted, and the client would have to list them again.
+         * the last revision that it has heard of. Without a notification, that revision is old if
+         * the keys rarely change. It may be compacted, and the client would have to list them
+         * again.
          */
         @Override
         public void draining() {

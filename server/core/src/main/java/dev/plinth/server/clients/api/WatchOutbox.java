@@ -40,8 +40,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A task sends messages while the call accepts them. Only one such task runs at a time, so
  * messages are sent in order. It runs on the connection's event loop, which has to write them
- * anyway. Bulk work goes to the delivery pool, so that it does not hold up the loop's other calls.
- * There, the streams take turns.
+ * anyway. Bulk work goes to a thread pool, the <em>delivery pool</em>, so that it does not hold up
+ * the loop's other calls. There, the streams take turns.
  *
  * <p>{@link WatchSender} builds the responses with events. The store's {@link WatchLimiter} limits
  * what the client has not read.
@@ -49,6 +49,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Any thread may add messages; nothing here blocks.
  */
 final class WatchOutbox {
+    // How many messages with events may wait, and how many bytes they may have.
     private static final int EVENTS_MAX = 4096;
     private static final long EVENT_BYTES_MAX = 4L << 20;
 
@@ -95,6 +96,7 @@ final class WatchOutbox {
      * The events for one watcher that wait in the queue.
      *
      * @param bytes what is charged for them in the queue
+     * @param grant the limiter's permission to queue them, which goes back to it when they leave
      */
     record Events(
             long watchId,
@@ -105,7 +107,10 @@ final class WatchOutbox {
             Grant grant)
             implements Message {}
 
-    /** The next part of events with long previous pairs. Always the first in the queue. */
+    /**
+     * The next part to send of the events {@code of}, whose previous pairs are too long for one
+     * response. It is always first in the queue.
+     */
     private record Rest(Events of, WatchPart part) implements Message {}
 
     private final Call call;
@@ -113,7 +118,7 @@ final class WatchOutbox {
     private final WatchLimiter limiter;
     private final WatchSender sender;
     private final Executor loop;
-    private final DeliveryJob delivery;
+    private final DeliveryJob poolJob;
     private final Runnable onLoop = this::runOnLoop;
     private final Runnable onPool = this::run;
     private final Runnable room;
@@ -125,13 +130,21 @@ final class WatchOutbox {
     /** Counts the requests to send. It is 0 exactly while no task is sending or about to. */
     private final AtomicInteger wakeUps = new AtomicInteger();
 
-    // Guarded by the messages.
+    // The lock of messages guards the fields from here to end.
     private long eventBytes;
     private int eventCount;
     private int responseCount;
+
+    /** Whether to read the client's next request once enough responses are sent. */
     private boolean isRequestOwed;
-    private boolean refused;
+
+    /** Whether events were rejected, so that the hub must be told when there is room again. */
+    private boolean hasRejectedEvents;
+
+    /** Whether the stream is ending, so that further messages are dropped. */
     private boolean isDiscarded;
+
+    /** The status with which the sending task must close the call; null until then. */
     private @Nullable Status end;
 
     /** Whether the call was closed with {@link #end}. Only for the task that sends. */
@@ -174,7 +187,7 @@ final class WatchOutbox {
             KeyValueStore store,
             int messageBytesMax,
             Executor loop,
-            DeliveryJob delivery,
+            DeliveryJob poolJob,
             MemoryBudget memory,
             ClientPolicy policy,
             Log log,
@@ -194,7 +207,7 @@ final class WatchOutbox {
                 new WatchSender(
                         call, member, store, messageBytesMax, memory, limiter, log, times, wake);
         this.loop = loop;
-        this.delivery = delivery;
+        this.poolJob = poolJob;
         this.memory = memory;
         this.times = times;
         this.room = room;
@@ -261,8 +274,9 @@ final class WatchOutbox {
             if (isDiscarded) {
                 return true;
             }
-            // A stream that can send may exceed the quarter, so that it makes progress. A
-            // stalled one must not: events from history are copies, and each stream would hold one.
+            // The queued events of all streams share a quarter of the memory budget. A stream that
+            // can send may exceed that, so that it makes progress. A stalled one must not: events
+            // from history are copies, and each stream would hold one.
             boolean canSend = eventCount == 0 && call.isReady();
             Grant grant = canSend ? limiter.tryReserve(bytes, how.previousPairs) : null;
             if (grant != null) {
@@ -270,7 +284,7 @@ final class WatchOutbox {
             } else if (eventCount >= EVENTS_MAX
                     || (eventCount > 0 && eventBytes + bytes > EVENT_BYTES_MAX)
                     || !memory.tryChargeBacklog(Use.WATCHES, bytes + MESSAGE_BYTES)) {
-                refused = true;
+                hasRejectedEvents = true;
                 return false;
             } else {
                 grant = Grant.FREE;
@@ -315,7 +329,7 @@ final class WatchOutbox {
         discard();
         limiter.close();
         sender.close();
-        delivery.endTurn(/* isMeasured= */ false);
+        poolJob.endTurn(/* isMeasured= */ false);
     }
 
     private void discard() {
@@ -336,7 +350,7 @@ final class WatchOutbox {
                 limiter.responseDequeued(response.encoded().size());
             }
         }
-        sent(events, bytes);
+        releaseEvents(events, bytes);
     }
 
     /** Starts sending, unless a task is already doing it. */
@@ -363,9 +377,9 @@ final class WatchOutbox {
             boolean sendsEvents = eventCount > 0 && sender.hasRoom() && !sender.isWaiting();
             bytes = sendsEvents ? Math.max(waiting, cost(messages.peek())) : 0;
         }
-        // More may come before the task starts.
+        // Allow some more bytes, because more may be queued before the task starts.
         allowedBytes = bytes + LOOP_BYTES_MAX;
-        delivery.execute(onPool, bytes);
+        poolJob.execute(onPool, bytes);
     }
 
     private void runOnLoop() {
@@ -380,14 +394,15 @@ final class WatchOutbox {
             seen = wakeUps.get();
             try {
                 sendWhileReady();
-                delivery.endTurn(/* isMeasured= */ true);
+                poolJob.endTurn(/* isMeasured= */ true);
                 if (allowedBytes < 0) {
-                    // The wake-ups stay counted, so no other task starts in between.
+                    // The allowed bytes are used up, so continue in a new turn on the pool. The
+                    // wake-ups stay counted, so no other task starts in between.
                     moveToPool();
                     return;
                 }
             } catch (RuntimeException | Error fault) {
-                delivery.endTurn(/* isMeasured= */ false);
+                poolJob.endTurn(/* isMeasured= */ false);
                 failed(fault);
             }
         } while (!wakeUps.compareAndSet(seen, 0));
@@ -415,7 +430,7 @@ final class WatchOutbox {
                     call.close(end);
                     return;
                 }
-                if (!sender.canSend() || (messages.isEmpty() && !refused)) {
+                if (!sender.canSend() || (messages.isEmpty() && !hasRejectedEvents)) {
                     return;
                 }
                 allowedBytes -= cost(messages.peek());
@@ -425,26 +440,28 @@ final class WatchOutbox {
                 next = messages.poll();
             }
             if (next == null) {
-                // The stream refused events while it was stalled, and had none to send.
-                sent(0, 0);
+                // The stream rejected events while it was stalled, and has none to send. Tell the
+                // hub that there is room again.
+                releaseEvents(/* events= */ 0, /* bytes= */ 0);
                 return;
             }
-            long begun = times.now();
+            long begunNanos = times.now();
             switch (next) {
                 case Response(EncodedResponse encoded, WatchSendTimes.Kind kind) -> {
                     int size = encoded.size();
                     limiter.responseDequeued(size);
                     call.sendMessage(encoded);
                     limiter.sent(call, size);
-                    times.sent(kind, 0, begun);
+                    times.sent(kind, /* events= */ 0, begunNanos);
                     responseSent();
                 }
-                case Events events -> send(events, null, begun);
-                case Rest(Events events, WatchPart part) -> send(events, part, begun);
+                case Events events -> send(events, /* part= */ null, begunNanos);
+                case Rest(Events events, WatchPart part) -> send(events, part, begunNanos);
             }
         }
     }
 
+    /** Estimates how many bytes a message takes of {@code allowedBytes}. */
     private static long cost(@Nullable Message message) {
         if (message instanceof Rest(Events _, WatchPart part)) {
             return part.bytes() + (long) (part.to() - part.from()) * PREVIOUS_PAIR_BYTES;
@@ -457,15 +474,18 @@ final class WatchOutbox {
     }
 
     /** Stops counting events that were sent or discarded, and reports when there is room again. */
-    private void sent(int events, long bytes) {
+    private void releaseEvents(int events, long bytes) {
         boolean resume;
         memory.releaseBacklog(Use.WATCHES, bytes + (long) events * MESSAGE_BYTES);
         synchronized (messages) {
             eventCount -= events;
             eventBytes -= bytes;
-            resume = refused && eventCount <= EVENTS_MAX / 2 && eventBytes <= EVENT_BYTES_MAX / 2;
+            resume =
+                    hasRejectedEvents
+                            && eventCount <= EVENTS_MAX / 2
+                            && eventBytes <= EVENT_BYTES_MAX / 2;
             if (resume) {
-                refused = false;
+                hasRejectedEvents = false;
             }
         }
         if (resume) {
@@ -474,20 +494,20 @@ final class WatchOutbox {
     }
 
     /** Sends a message or a part of it, and puts back what is left. */
-    private void send(Events message, @Nullable WatchPart part, long begun) {
+    private void send(Events message, @Nullable WatchPart part, long begunNanos) {
         boolean isPutBack = false;
         try {
             if (!message.delivery().hasEnded) {
                 WatchPart next =
                         part == null
-                                ? sender.sendIfShort(message, begun)
-                                : sender.sendPart(message, part, begun);
+                                ? sender.sendIfShort(message, begunNanos)
+                                : sender.sendPart(message, part, begunNanos);
                 isPutBack = next != null && putBack(new Rest(message, next));
             }
         } finally {
             if (!isPutBack) {
                 limiter.dequeued(message.bytes(), message.grant());
-                sent(1, message.bytes());
+                releaseEvents(/* events= */ 1, message.bytes());
             }
         }
     }

@@ -12,6 +12,7 @@ import dev.plinth.walio.io.Clock;
 final class WatchSendTimes {
     enum Kind {
         EVENTS,
+        /** A response to a request, or the cancellation of a watcher. */
         CONTROL,
         PROGRESS
     }

@@ -27,21 +27,23 @@ import org.jspecify.annotations.Nullable;
  * <p>The previous key-value pairs that a watcher asks for with {@code prev_kv} can be far larger
  * than their events. If so, they are measured first and sent in parts. Each part waits until its
  * connection has few unread parts. Then it gets its memory before it is copied, and keeps it until
- * the client has read it. A watcher whose part cannot get that ends as compacted: clients know how
- * to recover from this, while Go's client hides the reason of any other cancellation.
+ * the client has read it. If a part cannot get its memory, its watcher is cancelled as if its
+ * revision were compacted. Clients know how to recover from that, while Go's client hides the
+ * reason of any other cancellation.
  *
- * <p>Only for the task that sends, unless a method says otherwise. Nothing here blocks.
+ * <p>Only the outbox's sending task may call the methods, unless a method says otherwise. Nothing
+ * here blocks.
  */
 final class WatchSender {
     /**
-     * Previous pairs may always add this much to a message without being measured and sent in
-     * parts. Longer events allow more.
+     * Previous pairs may always add this many bytes to a message without being measured and sent in
+     * parts. If the events are long, they may add more, in proportion.
      */
     private static final int UNMEASURED_BYTES = 64 << 10;
 
     /**
-     * The most that they may add in that way, however long the events are, since each stream also
-     * makes a copy.
+     * The most that previous pairs may add without being measured, however long the events are,
+     * since each stream makes its own copy.
      */
     private static final int UNMEASURED_BYTES_MAX = 4 << 20;
 
@@ -62,10 +64,12 @@ final class WatchSender {
     private final Runnable wake;
     private final Runnable onConnectionRead = this::connectionHasRead;
 
-    /** Null for a call of the gateway. */
+    /**
+     * Counts what the client's connection has not read yet; null for a call of the JSON gateway.
+     */
     private final @Nullable UnreadResponses connection;
 
-    /** What {@link #connection} counts for the part. */
+    /** The bytes that {@link #connection} counts for the current part. */
     private final AtomicLong countedBytes = new AtomicLong();
 
     /** The memory of the part that is next, or that was sent last. */
@@ -139,25 +143,26 @@ final class WatchSender {
      * Sends the events at once and returns null, unless their previous pairs are too long. Then it
      * sends nothing, and returns the first part for {@link #sendPart}.
      */
-    @Nullable WatchPart sendIfShort(Events message, long begun) {
+    @Nullable WatchPart sendIfShort(Events message, long begunNanos) {
         WatchEvents events = message.events();
         WatchBody whole;
         if (message.delivery().previousPairs) {
-            // The events keep that much alive anyway, and all streams share it.
+            // Allow a multiple of the events' size. The events keep that much memory alive anyway,
+            // and all streams share it.
             long added = WatchLimiter.PREVIOUS_RATIO_MAX * events.encodedBytes();
             int usualMax = Math.clamp(added, UNMEASURED_BYTES, UNMEASURED_BYTES_MAX);
             int addedMax = limiter.addedBytesMax(events, usualMax);
             List<byte[]> encoded = events.encodedWithPrevious(store, addedMax);
             if (encoded == null) {
-                return partOf(message, 0);
+                return partOf(message, /* from= */ 0);
             }
-            whole = WatchBody.of(message.watchId(), false, encoded);
+            whole = WatchBody.of(message.watchId(), /* fragment= */ false, encoded);
         } else {
             whole = WatchBody.of(message.watchId(), events);
         }
         sendWhole(message, whole);
         limiter.sent(call, whole.size());
-        times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begun);
+        times.sent(WatchSendTimes.Kind.EVENTS, events.size(), begunNanos);
         return null;
     }
 
@@ -170,7 +175,7 @@ final class WatchSender {
      * Sends a part if it has its memory. Returns the part that is next: the same one if it has to
      * wait, and null if none is left.
      */
-    @Nullable WatchPart sendPart(Events message, WatchPart part, long begun) {
+    @Nullable WatchPart sendPart(Events message, WatchPart part, long begunNanos) {
         if (!part.fitsMessage()) {
             giveUp(message, part, "a response must be shorter than 2 GiB");
             return null;
@@ -199,7 +204,7 @@ final class WatchSender {
         boolean hasMore = part.to() < message.events().size();
         List<byte[]> encoded = part.read(message.events(), store);
         sendFragment(message, hasMore && message.delivery().fragments, encoded);
-        times.sent(WatchSendTimes.Kind.EVENTS, encoded.size(), begun);
+        times.sent(WatchSendTimes.Kind.EVENTS, encoded.size(), begunNanos);
         return hasMore ? partOf(message, part.to()) : null;
     }
 
@@ -215,7 +220,8 @@ final class WatchSender {
                 memory.isBounded()
                         ? memory.largestBytes() / CONNECTION_BUDGET_PARTS
                         : Long.MAX_VALUE;
-        // First, because the wait may be over before the refusal returns.
+        // Set the flag first, because connectionHasRead may clear it before tryAddPart returns
+        // false.
         waitsForConnection = true;
         if (!connection.tryAddPart(bytes, othersMax, onConnectionRead)) {
             return false;
@@ -253,10 +259,16 @@ final class WatchSender {
                 revision,
                 "reason",
                 why);
-        call.sendMessage(encode(0, ResponseBody.of(compacted(message.watchId(), revision + 1))));
+        call.sendMessage(
+                encode(
+                        /* revision= */ 0,
+                        ResponseBody.of(compacted(message.watchId(), revision + 1))));
     }
 
-    /** The response that ends a watcher which needs a revision below this one. */
+    /**
+     * Builds the response that ends a watcher because it needs a revision below {@code
+     * compactRevision}.
+     */
     static WatchResponse compacted(long watchId, long compactRevision) {
         return WatchResponse.newBuilder()
                 .setWatchId(watchId)
@@ -281,13 +293,13 @@ final class WatchSender {
         for (int i = 0; i < encoded.size(); i++) {
             int size = WatchBody.fieldSize(encoded.get(i).length);
             if (i > from && bytes + size >= messageBytesMax) {
-                sendFragment(message, true, encoded.subList(from, i));
+                sendFragment(message, /* more= */ true, encoded.subList(from, i));
                 from = i;
                 bytes = 0;
             }
             bytes += size;
         }
-        sendFragment(message, false, encoded.subList(from, encoded.size()));
+        sendFragment(message, /* more= */ false, encoded.subList(from, encoded.size()));
     }
 
     private void sendFragment(Events message, boolean more, List<byte[]> events) {

@@ -14,13 +14,14 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Those first bytes are charged too, as <i>unreserved</i> bytes, and a request is refused if the
  * store has too many of them. Messages on streams are charged as they arrive, but neither wait nor
- * are refused, because a lease must not expire just because others send a lot. Only while the
- * process has keyspaces must a long message on a stream pass {@link #checkRoom}.
+ * are refused, because a lease must not expire just because others send a lot. There is one
+ * exception: while the process has keyspaces, {@link #checkRoom} may refuse a long message on a
+ * stream.
  *
  * <p>A client can freeze or vanish after it got the memory, and its connection may then stay open
- * for hours. So a request that stops arriving gives its memory to those that wait. It can still be
- * completed, and is charged only for what has arrived. If there is no room even for that, it is
- * refused.
+ * for hours. So a request that stops arriving gives its memory to the requests that wait. The
+ * stopped request can still be completed, and is charged only for what has arrived. If there is no
+ * room even for that, it is refused.
  *
  * <p>The request arrives on an event loop; other threads read it, grant memory and take it back.
  */
@@ -43,14 +44,15 @@ public final class ArrivingRequest extends Reservation {
     public static final int SMALL_BYTES = 1024;
 
     /**
-     * A request has stopped if its connection brought little in so many seconds in a row. Its own
-     * bytes would not tell so soon, because a busy client lets its streams take turns.
+     * A request has stopped if its whole connection has brought less than {@link
+     * #PROGRESS_BYTES_MIN} in each of this many seconds in a row. A pause in the request's own
+     * bytes may last longer, because a busy client lets its streams take turns.
      */
     private static final int STOPPED_SECONDS = 2;
 
     /**
-     * On a busy connection, a request has stopped if few of its own bytes have arrived in this many
-     * seconds.
+     * On a busy connection, a request has stopped if fewer than {@link #PROGRESS_BYTES_MIN} of its
+     * own bytes have arrived in this many seconds.
      */
     private static final int PASSED_OVER_SECONDS = 4;
 
@@ -73,21 +75,22 @@ public final class ArrivingRequest extends Reservation {
     private volatile boolean isCovered;
 
     /**
-     * Counts the bytes that arrive on the request's connection. Null unless the request had to be
-     * watched for a stop.
+     * Counts the bytes that arrive on the request's connection. Null unless {@link #cover} has
+     * started the checks of {@link #secondPassed}.
      */
-    private volatile @Nullable LongSupplier progress;
+    private volatile @Nullable LongSupplier connectionProgress;
 
+    /** The length that the latest message has announced. */
     private volatile int length;
 
     /** How many bytes have arrived. Only the event loop writes it. */
     private volatile long arrivedBytes;
 
-    /** Only for the event loop. */
+    /** Whether {@link #arrived} was called. Only the event loop uses it. */
     private boolean isComplete;
 
-    // Only for the thread that counts the seconds.
-    private long progressBefore = -1;
+    // The state of secondPassed, which only its thread uses. -1 means that it has not run yet.
+    private long connectionProgressBefore = -1;
     private int stoppedSeconds;
     private long arrivedBefore;
     private int passedOverSeconds;
@@ -108,10 +111,10 @@ public final class ArrivingRequest extends Reservation {
      *     more from its client
      */
     public boolean admits(int messageBytes, @Nullable LongSupplier connectionBytes) {
-        Owner waiting = owner;
+        Owner requestOwner = owner;
         length = messageBytes;
         isCovered = messageBytes <= SMALL_BYTES;
-        if (isCovered || waiting == null) {
+        if (isCovered || requestOwner == null) {
             return true;
         }
         if (tryAcquire(messageBytes)) {
@@ -122,16 +125,16 @@ public final class ArrivingRequest extends Reservation {
                 messageBytes,
                 () -> {
                     cover(connectionBytes);
-                    releaseUnreserved(0);
-                    waiting.admitted();
+                    releaseUnreserved(/* next= */ 0);
+                    requestOwner.admitted();
                 },
-                waiting::refuse);
+                requestOwner::refuse);
         return false;
     }
 
     /**
-     * Records a message's length if {@link #admits} is called only later. The bytes that arrive
-     * until then are charged as unreserved.
+     * Records a message's length without reserving memory, for a caller that will call {@link
+     * #admits} later. The bytes that arrive until then are charged as unreserved.
      */
     public void postpone(int messageBytes) {
         length = messageBytes;
@@ -144,22 +147,26 @@ public final class ArrivingRequest extends Reservation {
     private void cover(@Nullable LongSupplier connectionBytes) {
         isCovered = true;
         if (connectionBytes != null) {
-            progress = connectionBytes;
+            connectionProgress = connectionBytes;
             memory.arriving().add(this);
             memory.planSecond();
+            // Another thread may have ended the call before the request was added.
             if (unreserved == ENDED) {
-                unwatch();
+                stopChecking();
             }
         }
     }
 
-    private void unwatch() {
-        if (progress != null) {
+    private void stopChecking() {
+        if (connectionProgress != null) {
             memory.arriving().remove(this);
         }
     }
 
-    /** Counts a part of the message. */
+    /**
+     * Counts bytes of the message that have just arrived. Refuses a request that has an owner if
+     * these bytes have no reservation, and the store has too many such bytes.
+     */
     @SuppressWarnings("NonAtomicVolatileUpdate") // one writer
     public void received(long bytes) {
         arrivedBytes += bytes;
@@ -170,12 +177,12 @@ public final class ArrivingRequest extends Reservation {
     }
 
     /**
-     * Throws to refuse a message on a stream, if the store has too many unreserved bytes. The
-     * message's own bytes stay charged, because its buffers may stay until the client reads the
-     * refusal.
+     * Refuses a message on a stream by throwing, if the store has too many unreserved bytes. The
+     * message's own bytes stay charged, because its buffers may stay in memory until the client
+     * reads the refusal.
      */
     public void checkRoom() throws RefusedException {
-        if (!memory.fitsUnreserved(0)) {
+        if (!memory.fitsUnreserved(/* moreBytes= */ 0)) {
             throw tooManyWait(length);
         }
     }
@@ -189,6 +196,7 @@ public final class ArrivingRequest extends Reservation {
         if (UNRESERVED.getAndAccumulate(
                         this, bytes, (now, more) -> now == ENDED ? ENDED : now + more)
                 == ENDED) {
+            // The call has ended, so nobody would release this charge later.
             var _ = memory.chargeUnreserved(-bytes);
             return true;
         }
@@ -201,10 +209,12 @@ public final class ArrivingRequest extends Reservation {
      */
     void secondPassed(boolean othersWait) {
         long arrived = arrivedBytes;
-        long now = Objects.requireNonNull(progress).getAsLong();
-        boolean hasMoved = progressBefore >= 0 && now - progressBefore >= PROGRESS_BYTES_MIN;
+        long now = Objects.requireNonNull(connectionProgress).getAsLong();
+        boolean hasMoved =
+                connectionProgressBefore >= 0
+                        && now - connectionProgressBefore >= PROGRESS_BYTES_MIN;
         stoppedSeconds = hasMoved ? 0 : stoppedSeconds + 1;
-        progressBefore = now;
+        connectionProgressBefore = now;
         passedOverSeconds++;
         if (arrived - arrivedBefore >= PROGRESS_BYTES_MIN) {
             arrivedBefore = arrived;
@@ -221,33 +231,40 @@ public final class ArrivingRequest extends Reservation {
      * Gives up the reservation of a stopped request, and charges only what has arrived. If there is
      * no room for that, the request is refused.
      */
-    private void giveWay(long arrived, Owner told) {
+    private void giveWay(long arrived, Owner requestOwner) {
         if (memory.fitsStoppedRequest(arrived)) {
             isCovered = false;
             close();
             var _ = chargeUnreserved(arrived);
-            told.reclaimed();
+            requestOwner.reclaimed();
             return;
         }
-        // This thread must not refuse the request, which may be carried out just now.
-        told.later(() -> {
+        // Refuse on the event loop, which may have completed the request and be executing it right
+        // now.
+        requestOwner.later(() -> {
             if (!isComplete && unreserved != ENDED) {
                 end();
                 String why = "but its client has stopped sending, and others wait";
-                told.refuse(memory.refusal(Use.REQUESTS, length, why));
+                requestOwner.refuse(memory.refusal(Use.REQUESTS, length, why));
             }
         });
     }
 
-    /** Call this when the call needs nothing more from its client. */
+    /**
+     * Stops checking whether the request keeps arriving. Call this when the call needs nothing more
+     * from its client.
+     */
     public void arrived() {
         isComplete = true;
-        unwatch();
+        stopChecking();
     }
 
-    /** Call this when the message is complete, and has left the network's buffers. */
+    /**
+     * Releases the unreserved bytes. Call this when the message is complete, and has left the
+     * network's buffers.
+     */
     public void read() {
-        releaseUnreserved(0);
+        releaseUnreserved(/* next= */ 0);
     }
 
     /**
@@ -257,16 +274,17 @@ public final class ArrivingRequest extends Reservation {
     public void end() {
         close();
         releaseUnreserved(ENDED);
-        unwatch();
+        stopChecking();
     }
 
     /**
      * Releases the unreserved bytes, and sets their count to {@code next}, which is 0 or {@link
-     * #ENDED}.
+     * #ENDED}. A count that is {@link #ENDED} already stays so.
      */
     private void releaseUnreserved(long next) {
         long held =
-                UNRESERVED.getAndAccumulate(this, next, (now, then) -> now == ENDED ? ENDED : then);
+                UNRESERVED.getAndAccumulate(
+                        this, next, (now, wanted) -> now == ENDED ? ENDED : wanted);
         if (held > 0) {
             var _ = memory.chargeUnreserved(-held);
         }

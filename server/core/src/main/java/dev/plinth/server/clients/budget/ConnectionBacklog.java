@@ -12,12 +12,16 @@ import java.util.Set;
 public final class ConnectionBacklog {
     private final Set<Runnable> waiters = new LinkedHashSet<>();
     private long bytes;
+
+    /** The limit of the latest call of {@link #isWithin}, which applies to all waiters. */
     private long latestBytesMax;
 
     /**
-     * Whether the count is within a limit.
+     * Returns whether the count is at most {@code bytesMax}, and registers {@code waiter} if it is
+     * not.
      *
-     * @param waiter if the count is too high, runs once when it has fallen to the limit
+     * @param waiter runs once, when the count has fallen to the limit that was last passed to this
+     *     method
      */
     public synchronized boolean isWithin(long bytesMax, Runnable waiter) {
         latestBytesMax = bytesMax;
@@ -37,15 +41,15 @@ public final class ConnectionBacklog {
 
     /** Subtracts bytes from the count, and runs the waiters if it is within the limit again. */
     public void remove(long less) {
-        List<Runnable> told;
+        List<Runnable> woken;
         synchronized (this) {
             bytes -= less;
             if (waiters.isEmpty() || bytes > latestBytesMax) {
                 return;
             }
-            told = List.copyOf(waiters);
+            woken = List.copyOf(waiters);
             waiters.clear();
         }
-        told.forEach(Runnable::run);
+        woken.forEach(Runnable::run);
     }
 }

@@ -30,12 +30,13 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Incoming requests and responses have a pool each. A call that holds memory for its request may
  * wait for that of its response, but never the other way round, so calls cannot block each other
- * for ever. Watchers and leases make both pools smaller, as the {@link MemoryPlan} says. So do
- * other stores in the process, through the {@link StoreQuotas}.
+ * for ever. The budget is a part of the <i>shared</i> memory of the {@link MemoryPlan}, in which
+ * watchers and leases live too. If they need much of it, both pools get smaller. Other stores in
+ * the process also make the pools smaller, through the {@link StoreQuotas}.
  *
- * <p>Two kinds of memory are outside the pools. The <i>backlog</i> is what waits for slow clients,
- * mostly watch events, and takes at most a quarter of the budget from responses. <i>Unreserved</i>
- * bytes have arrived for requests that have no reservation.
+ * <p>Two kinds of memory are outside the pools. The <i>backlog</i> is data that waits for slow
+ * clients, mostly watch events. It makes the pool for responses smaller, by at most a quarter of
+ * the budget. <i>Unreserved</i> bytes have arrived for requests that have no reservation.
  *
  * <p>Charges are estimates of heap and network buffer memory. Any thread. A charge costs two atomic
  * additions, or nothing if there is no budget.
@@ -45,7 +46,7 @@ public final class MemoryBudget {
     public enum Use {
         /** Requests, until they are proposed or answered. */
         REQUESTS("request"),
-        /** Responses of ranges, and of writes that return pairs. */
+        /** Responses of ranges, and of writes that return key-value pairs. */
         READS("read"),
         /** Entries between their proposal and their application. */
         WRITES("write"),
@@ -69,6 +70,7 @@ public final class MemoryBudget {
     /** Requests and writes get a third of the budget, and responses the rest. */
     private static final int INCOMING_PARTS = 3;
 
+    /** The backlog takes at most a quarter of the budget from responses. */
     private static final int BACKLOG_PARTS = 4;
 
     /**
@@ -77,14 +79,17 @@ public final class MemoryBudget {
      */
     private static final int STUCK_SECONDS = 5;
 
-    /** With this budget, hundreds of requests can wait although each has sent 1 MiB. */
+    /**
+     * A smaller budget {@linkplain #isTight is tight}. With this one, hundreds of requests can wait
+     * although each has sent 1 MiB.
+     */
     private static final long AMPLE_BYTES = 512L << 20;
 
     private final long limitBytes;
     private final StoreQuotas quotas;
-    private final MemoryQuota forRequests;
-    private final MemoryQuota forUnreserved;
-    private final MemoryQuota shared;
+    private final MemoryQuota requestQuota;
+    private final MemoryQuota unreservedQuota;
+    private final MemoryQuota sharedQuota;
     private final long incomingBytesMax;
     private final LongSupplier leaseBytes;
     private final MemoryPool incoming = new MemoryPool(this::incomingBytes, this::largestBytes);
@@ -95,22 +100,31 @@ public final class MemoryBudget {
     private final Set<Runnable> backlogWaiters = ConcurrentHashMap.newKeySet();
     private final AtomicInteger secondsWithoutReserve = new AtomicInteger();
     private final AtomicLong backlog = new AtomicLong();
-    private final AtomicLong watchers = new AtomicLong();
+    private final AtomicLong watcherBytes = new AtomicLong();
     private final AtomicLong unreserved = new AtomicLong();
     private final Map<Use, Counts> counts = new EnumMap<>(Use.class);
     private final AtomicBoolean isSecondPlanned = new AtomicBoolean();
     private volatile @Nullable ScheduledExecutorService timer;
 
-    /** How much of the backlog counts as this store's use when memory is divided between stores. */
-    private volatile long seenBacklogBytesMax;
+    /**
+     * At most this much of the backlog counts as this store's use when memory is divided between
+     * stores.
+     */
+    private volatile long countedBacklogBytesMax;
 
     /**
-     * Creates a budget that only watchers make smaller.
+     * Creates a budget without a memory plan, leases or other stores. Watchers take their memory
+     * from the same limit as calls.
      *
      * @param limitBytes 0 for no limit
      */
     public MemoryBudget(long limitBytes) {
-        this(limitBytes, limitBytes, limitBytes, () -> 0, new StoreQuotas());
+        this(
+                limitBytes,
+                /* sharedBytes= */ limitBytes,
+                /* incomingBytesMax= */ limitBytes,
+                /* leaseBytes= */ () -> 0,
+                new StoreQuotas());
     }
 
     /**
@@ -121,7 +135,8 @@ public final class MemoryBudget {
      */
     public MemoryBudget(
             long limitBytes, MemoryPlan plan, LongSupplier leaseBytes, StoreQuotas quotas) {
-        // More writes than the queue of proposals takes would be refused there.
+        // The pool for requests is no larger than the queue of proposals, which would refuse the
+        // excess writes.
         this(
                 limitBytes,
                 Math.max(limitBytes, plan.sharedBytes()),
@@ -140,60 +155,70 @@ public final class MemoryBudget {
             throw new IllegalArgumentException("budget of " + limitBytes + " bytes");
         }
         this.limitBytes = limitBytes;
-        this.seenBacklogBytesMax = limitBytes / BACKLOG_PARTS;
+        this.countedBacklogBytesMax = limitBytes / BACKLOG_PARTS;
         this.quotas = quotas;
         this.incomingBytesMax = incomingBytesMax;
         this.leaseBytes = leaseBytes;
         for (Use use : Use.values()) {
             counts.put(use, new Counts(new AtomicLong(), new AtomicLong()));
         }
-        forRequests =
+        requestQuota =
                 quotas.of(Kind.REQUESTS).withTotal(() -> limitBytes).withUsage(this::heldBytes);
-        forUnreserved =
+        unreservedQuota =
                 quotas.of(Kind.UNRESERVED)
                         .withTotal(() -> limitBytes - limitBytes / INCOMING_PARTS)
                         .withUsage(unreserved::get);
-        shared =
+        sharedQuota =
                 quotas.of(Kind.SHARED)
                         .withTotal(() -> sharedBytes)
                         .withUsage(() -> heldBytes() + lastingBytes());
     }
 
-    /** What calls have taken from both pools. */
+    /** The bytes that calls have taken from both pools. */
     public long takenBytes() {
         return incoming.takenBytes() + outgoing.takenBytes();
     }
 
+    /**
+     * The store's use of the budget, as its quotas report it: both pools, and the counted part of
+     * the backlog.
+     */
     private long heldBytes() {
-        return takenBytes() + Math.min(backlog.get(), seenBacklogBytesMax);
+        return takenBytes() + Math.min(backlog.get(), countedBacklogBytesMax);
     }
 
     /**
-     * Counts the whole backlog as this store's use, so that other stores leave room for it, and it
-     * can be taken back. The store's own calls still lose only a quarter of the budget to it.
+     * Counts the whole backlog as this store's use, so that other stores leave room for it, and can
+     * reclaim it when they lack memory. The store's own calls still lose only a quarter of the
+     * budget to it.
      *
-     * <p>Only for a keyspace, whose streams and long messages are limited. The main store charges a
-     * shared event once for each of any number of streams, which would crowd out all keyspaces.
+     * <p>Call this only for a keyspace, whose streams and long messages are limited. The main store
+     * allows any number of streams, and charges an event once for each stream that shares it. Its
+     * whole backlog could therefore leave no memory to the keyspaces.
      */
     public void showWholeBacklog() {
-        seenBacklogBytesMax = Long.MAX_VALUE;
+        countedBacklogBytesMax = Long.MAX_VALUE;
         refresh();
     }
 
     /** The memory of leases and watchers, which does not come back by waiting. */
     private long lastingBytes() {
-        return leaseBytes.getAsLong() + watchers.get();
+        return leaseBytes.getAsLong() + watcherBytes.get();
     }
 
+    /**
+     * Tells the quotas that this store's use has changed, so that the limits of all stores can
+     * follow.
+     */
     private void refresh() {
-        forRequests.refresh();
-        shared.refresh();
+        requestQuota.refresh();
+        sharedQuota.refresh();
     }
 
     private void reportShortage() {
-        forRequests.reportShortage();
-        forUnreserved.reportShortage();
-        shared.reportShortage();
+        requestQuota.reportShortage();
+        unreservedQuota.reportShortage();
+        sharedQuota.reportShortage();
     }
 
     /** The quotas of this budget's store. */
@@ -201,7 +226,7 @@ public final class MemoryBudget {
         return quotas;
     }
 
-    private Counts of(Use use) {
+    private Counts countsOf(Use use) {
         return Objects.requireNonNull(counts.get(use));
     }
 
@@ -228,37 +253,46 @@ public final class MemoryBudget {
     }
 
     public long chargedBytes(Use use) {
-        return of(use).chargedBytes().get();
+        return countsOf(use).chargedBytes().get();
     }
 
-    /** How many times a charge for this use was rejected. */
+    /** How many times a charge for this use was refused. */
     public long refusals(Use use) {
-        return of(use).refusals().get();
+        return countsOf(use).refusals().get();
     }
 
     public int waitingCalls() {
         return incoming.waiting() + outgoing.waiting();
     }
 
-    /** The most that one call can get now: what leases and watchers leave of the budget. */
+    /**
+     * The most bytes that one call can get now: what leases, watchers and other stores leave of the
+     * budget.
+     */
     public long largestBytes() {
-        return roomOf(shared.limitBytes(), forRequests.limitBytes());
+        return roomOf(sharedQuota.limitBytes(), requestQuota.limitBytes());
     }
 
     /**
-     * The most that one call can get once other stores have given back what they hold. A call may
-     * wait for that much.
+     * The most bytes that one call can get once other stores have given back what they hold. A call
+     * may wait for that much.
      */
     long attainableBytes() {
-        return roomOf(shared.maxBytes(), forRequests.maxBytes());
+        return roomOf(sharedQuota.maxBytes(), requestQuota.maxBytes());
     }
 
+    /**
+     * The bytes that both pools can have together, given the limits of the shared quota and of the
+     * quota for requests.
+     */
     private long roomOf(long sharedBytes, long requestBytes) {
-        return Math.min(Math.max(sharedBytes - lastingBytes(), leastOf(sharedBytes)), requestBytes);
+        return Math.min(
+                Math.max(sharedBytes - lastingBytes(), bytesKeptForRequests(sharedBytes)),
+                requestBytes);
     }
 
     /** The part of the shared memory that leases and watchers must always leave to requests. */
-    private long leastOf(long sharedBytes) {
+    private long bytesKeptForRequests(long sharedBytes) {
         return Math.min(MemoryPlan.REQUEST_BYTES_MIN, Math.min(limitBytes, sharedBytes) / 2);
     }
 
@@ -275,15 +309,18 @@ public final class MemoryBudget {
         return use == Use.READS ? outgoing : incoming;
     }
 
-    /** Records a change of what a use holds. */
+    /**
+     * Adds {@code bytes}, which may be negative, to {@link #chargedBytes}, and updates the quotas.
+     * It takes nothing from a pool.
+     */
     void count(Use use, long bytes) {
-        of(use).chargedBytes().addAndGet(bytes);
+        countsOf(use).chargedBytes().addAndGet(bytes);
         refresh();
     }
 
     /** Counts a refusal, and returns its error. */
     RefusedException refusal(Use use, long bytes, String why) {
-        of(use).refusals().incrementAndGet();
+        countsOf(use).refusals().incrementAndGet();
         reportShortage();
         return RefusedException.of(
                 EtcdError.MEMORY_BUDGET_EXCEEDED,
@@ -295,11 +332,15 @@ public final class MemoryBudget {
         return arriving;
     }
 
+    /** The evictor that takes memory back from clients that have stopped reading. */
     PausedClientEvictor paused() {
         return paused;
     }
 
-    /** Has a timer call {@link #secondPassed}, only while something arrives, waits or is unread. */
+    /**
+     * Sets the timer that calls {@link #secondPassed}. It does so only while a request is arriving,
+     * a call or stream is waiting, or a response is unread.
+     */
     public void countSecondsOn(ScheduledExecutorService newTimer) {
         timer = newTimer;
     }
@@ -357,8 +398,9 @@ public final class MemoryBudget {
     }
 
     /**
-     * Charges a log entry. It is in memory already, so waiting would save nothing. Requests have
-     * waited before they arrived, and stay far below this limit.
+     * Charges a log entry, without waiting: the entry is in memory already, so waiting would save
+     * nothing. A refusal is rare, because requests have waited for a much smaller pool before they
+     * arrived.
      *
      * @throws RefusedException if writes alone would exceed the budget
      */
@@ -367,8 +409,8 @@ public final class MemoryBudget {
             return;
         }
         long others = chargedBytes(Use.WRITES);
-        // One write at a time is possible, whatever other stores hold.
-        long bytesMax = others == 0 ? limitBytes : forRequests.limitBytes();
+        // A write that is alone may use the whole budget, whatever other stores hold.
+        long bytesMax = others == 0 ? limitBytes : requestQuota.limitBytes();
         if (bytes > bytesMax - others) {
             throw refusal(Use.WRITES, bytes, others + " of " + bytesMax + " in use");
         }
@@ -394,7 +436,7 @@ public final class MemoryBudget {
     }
 
     /**
-     * Charges a watcher. It does not wait, because the others may never end.
+     * Charges a watcher. It does not wait, because other watchers may never give their memory back.
      *
      * @throws RefusedException if watchers and leases would leave too little for requests
      */
@@ -402,18 +444,18 @@ public final class MemoryBudget {
         if (!isBounded()) {
             return;
         }
-        long sharedBytes = shared.limitBytes();
+        long sharedBytes = sharedQuota.limitBytes();
         long used = lastingBytes();
-        if (bytes > sharedBytes - used - leastOf(sharedBytes)) {
+        if (bytes > sharedBytes - used - bytesKeptForRequests(sharedBytes)) {
             throw refusal(Use.WATCHES, bytes, "but watchers and leases take " + used + " already");
         }
-        watchers.addAndGet(bytes);
+        watcherBytes.addAndGet(bytes);
         count(Use.WATCHES, bytes);
     }
 
     public void releaseWatcher(long bytes) {
         if (isBounded()) {
-            watchers.addAndGet(-bytes);
+            watcherBytes.addAndGet(-bytes);
             count(Use.WATCHES, -bytes);
         }
     }
@@ -427,13 +469,15 @@ public final class MemoryBudget {
     boolean chargeUnreserved(long bytes) {
         count(Use.REQUESTS, bytes);
         unreserved.addAndGet(bytes);
-        forUnreserved.refresh();
-        return fitsUnreserved(0);
+        unreservedQuota.refresh();
+        return fitsUnreserved(/* moreBytes= */ 0);
     }
 
-    /** Whether so many more unreserved bytes would stay within their limit. */
-    boolean fitsUnreserved(long bytes) {
-        return unreserved.get() + bytes <= forUnreserved.limitBytes();
+    /**
+     * Whether the unreserved bytes would stay within their limit after adding {@code moreBytes}.
+     */
+    boolean fitsUnreserved(long moreBytes) {
+        return unreserved.get() + moreBytes <= unreservedQuota.limitBytes();
     }
 
     /**
@@ -441,34 +485,39 @@ public final class MemoryBudget {
      * unreserved bytes. The other half is for requests that wait.
      */
     boolean fitsStoppedRequest(long bytes) {
-        return unreserved.get() + bytes <= forUnreserved.limitBytes() / 2;
+        return unreserved.get() + bytes <= unreservedQuota.limitBytes() / 2;
     }
 
     /**
-     * Charges what waits for a slow client, if all of that stays within its quarter of the budget.
-     * Returns whether it was charged. Concurrent calls may exceed the quarter.
+     * Adds to the backlog, if that then stays within a quarter of the budget, and within what
+     * responses leave free. Returns whether the bytes were charged. Concurrent calls may exceed the
+     * quarter.
      */
     public boolean tryChargeBacklog(Use use, long bytes) {
         long all = largestBytes();
         if (isBounded()
                 && backlog.get() + bytes
                         > Math.min(all / BACKLOG_PARTS, all - outgoing.takenBytes())) {
-            of(use).refusals().incrementAndGet();
+            countsOf(use).refusals().incrementAndGet();
             return false;
         }
         chargeBacklog(use, bytes);
         return true;
     }
 
-    /** Whether so much more backlog would stay within what responses leave of the whole budget. */
+    /**
+     * Whether the backlog, after adding {@code bytes}, would stay within what responses leave free
+     * of the whole budget.
+     */
     public boolean fitsBacklog(long bytes) {
         return !isBounded() || backlog.get() + bytes <= largestBytes() - outgoing.takenBytes();
     }
 
     /**
      * Adds to the backlog without checking a limit, for data that a client needs to make progress.
-     * Other requests lose no more than a quarter of the budget to the backlog, since an event that
-     * a thousand streams share is charged a thousand times.
+     * However large the backlog gets, responses lose only a quarter of the budget to it. The count
+     * can be far above the real memory: an event that a thousand streams share is charged a
+     * thousand times.
      */
     public void chargeBacklog(Use use, long bytes) {
         if (isBounded()) {
@@ -482,6 +531,7 @@ public final class MemoryBudget {
         wakeBacklogWaiters();
     }
 
+    /** Runs the waiters of {@link #hasBacklogReserve}, if the reserve has room again. */
     private void wakeBacklogWaiters() {
         if ((!backlogWaiters.isEmpty() || secondsWithoutReserve.get() > 0)
                 && isBacklogBelowHalf()) {
@@ -500,11 +550,12 @@ public final class MemoryBudget {
 
     /**
      * Whether a keyspace's client may get a long watch message although the backlog exceeds its
-     * quarter of the budget. That is so while the backlog is within half of the budget. The queues
-     * of slow clients cannot fill this <i>reserve</i>, because they stop at the quarter.
+     * quarter of the budget. That is so while the backlog is within half of the budget. The
+     * <i>reserve</i> is the room between the quarter and the half. The queues of slow clients
+     * cannot fill it, because they stop at the quarter.
      *
-     * @param waiter if not, runs once when that has changed or {@link #isReserveStuck}; must not
-     *     take long
+     * @param waiter after a result of false, runs once when the reserve has room again or {@link
+     *     #isReserveStuck} is true; must not take long
      */
     public boolean hasBacklogReserve(Runnable waiter) {
         if (!isBounded() || isBacklogBelowHalf()) {
@@ -513,11 +564,12 @@ public final class MemoryBudget {
         backlogWaiters.add(waiter);
         planSecond();
         reportShortage();
-        // A release may have missed the waiter.
+        // Check again, because another thread may have released backlog before the waiter was
+        // added.
         return isBacklogBelowHalf();
     }
 
-    /** Whether streams have waited for the reserve so long that it may never come back. */
+    /** Whether streams have waited for the reserve so long that it may never have room again. */
     public boolean isReserveStuck() {
         return secondsWithoutReserve.get() >= STUCK_SECONDS;
     }

@@ -17,7 +17,8 @@ public final class MemoryMetrics {
     /**
      * Adds the metrics to the registry.
      *
-     * @param droppedWrites how many forwarded writes this member has dropped
+     * @param droppedWrites how many writes this member has dropped that other members had forwarded
+     *     to it
      */
     public void register(MemoryBudget budget, StoreMemory stored, LongSupplier droppedWrites) {
         metrics.gauge(

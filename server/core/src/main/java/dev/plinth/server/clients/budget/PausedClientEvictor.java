@@ -21,27 +21,38 @@ import org.jspecify.annotations.Nullable;
  * while another call has waited for a whole second. It ends the oldest first, and only those whose
  * memory lets the waiting call go on.
  *
- * <p>Any thread. A response costs an allocation, takes this object's lock twice, and adds a task to
- * its loop for each second that it lasts.
+ * <p>Any thread. Tracking a response costs an allocation, takes this object's lock twice, and adds
+ * a task to the call's event loop for each second until the client has read the response.
  */
 final class PausedClientEvictor {
-    /** A client has paused if it took little for so many seconds beyond the time it has earned. */
+    /**
+     * A client has paused if it has made no progress for this many seconds, beyond the time that a
+     * slow reader would need for what it has taken.
+     */
     private static final int PAUSED_SECONDS = 2;
 
+    /** A client that takes this much between two checks has made progress. */
     private static final int PROGRESS_BYTES_MIN = 4096;
 
     /** The speed that is assumed for a slow reader. */
     private static final int SLOW_BYTES_PER_SECOND = 64 << 10;
 
-    /** The longest that a client may take nothing. Calls that wait are refused after twice that. */
+    /**
+     * A client that takes no bytes counts as paused after this long at the latest. That is half of
+     * the time after which the pool refuses the calls that wait.
+     */
     private static final int SILENT_SECONDS_MAX = 15;
 
+    /** The cap on {@code Holder.unreadBytes} that results in {@link #SILENT_SECONDS_MAX}. */
     private static final long UNREAD_BYTES_MAX =
             (long) (SILENT_SECONDS_MAX - PAUSED_SECONDS) * SLOW_BYTES_PER_SECOND;
 
     private final MemoryBudget memory;
 
-    /** The oldest comes first. Guarded by this object's lock. */
+    /**
+     * The calls that hold memory until their clients read, oldest first. Guarded by this object's
+     * lock.
+     */
     private final Map<Reservation, Holder> holders = new LinkedHashMap<>();
 
     PausedClientEvictor(MemoryBudget memory) {
@@ -61,14 +72,16 @@ final class PausedClientEvictor {
     }
 
     /**
-     * Call this once a second while there are holders, also if nobody waits. Otherwise a call that
-     * begins to wait would have to sit out a pause that began long ago.
+     * Checks the progress of all clients, and ends a paused call if its memory is needed. Call this
+     * once a second while there are holders, also if nobody waits. Then the pauses are known
+     * already when a call begins to wait.
      */
     void secondPassed() {
         for (Holder holder : all()) {
-            // Checks that pile up on a busy loop would run at once, and look like a pause.
-            if (!holder.isCheckDue) {
-                holder.isCheckDue = true;
+            // Queue one check at a time. Checks that pile up on a busy loop would run right after
+            // each other, see no progress, and count a pause.
+            if (!holder.isCheckQueued) {
+                holder.isCheckQueued = true;
                 holder.call.later(holder::check);
             }
         }
@@ -85,8 +98,8 @@ final class PausedClientEvictor {
      */
     private void endNext() {
         Holder next = nextToEnd();
-        if (next != null && !next.isEndDue) {
-            next.isEndDue = true;
+        if (next != null && !next.isEndQueued) {
+            next.isEndQueued = true;
             next.call.later(next::endIfStillNeeded);
         }
     }
@@ -97,6 +110,7 @@ final class PausedClientEvictor {
         }
         List<Holder> paused = all().stream().filter(Holder::hasPaused).toList();
         long[] amounts = paused.stream().mapToLong(one -> one.reservation.heldBytes()).toArray();
+        // The pool chooses the first of the amounts that its next waiter needs, or -1 for none.
         int index = memory.poolOf(Use.READS).firstNeededOf(amounts);
         return index < 0 ? null : paused.get(index);
     }
@@ -105,14 +119,19 @@ final class PausedClientEvictor {
     private final class Holder {
         private final Reservation reservation;
         private final Call call;
+
+        /**
+         * The call's {@link Call#takenBytes} at the previous check. The first value makes the first
+         * check count as progress.
+         */
         private long takenBefore = -PROGRESS_BYTES_MIN;
 
-        /** What a slow client would still have to read before it asks for more. */
+        /** The bytes that a slow client would still have to read before it asks for more. */
         private long unreadBytes;
 
         private volatile int pausedSeconds;
-        private volatile boolean isCheckDue;
-        private volatile boolean isEndDue;
+        private volatile boolean isCheckQueued;
+        private volatile boolean isEndQueued;
 
         Holder(Reservation reservation, Call call) {
             this.reservation = reservation;
@@ -125,7 +144,7 @@ final class PausedClientEvictor {
 
         /** Updates for how long the client has paused. Runs once a second. */
         void check() {
-            isCheckDue = false;
+            isCheckQueued = false;
             if (noteProgress()) {
                 return;
             }
@@ -136,9 +155,14 @@ final class PausedClientEvictor {
             }
         }
 
-        /** Returns whether the client has kept up since this was last called. */
+        /**
+         * Records what the client has taken since the previous call of this method. Returns whether
+         * the client has kept up, and then resets {@link #pausedSeconds}.
+         */
         private boolean noteProgress() {
             long taken = call.takenBytes();
+            // The counter can also fall, because it includes the bytes of other calls only while
+            // this call waits for its turn on the connection.
             long bytes = Math.abs(taken - takenBefore);
             // The first amount only fills the window, which reopens when half of it has been read.
             earn(takenBefore <= 0 ? bytes / 2 : bytes);
@@ -157,12 +181,13 @@ final class PausedClientEvictor {
         }
 
         void endIfStillNeeded() {
-            isEndDue = false;
+            isEndQueued = false;
             if (!noteProgress() && equals(nextToEnd())) {
                 String why = "but its client has stopped reading, and others wait";
                 long bytes = reservation.heldBytes();
                 call.evict(ErrorMapping.status(memory.refusal(Use.READS, bytes, why)));
-                // At once, so that the next choice sees who still waits.
+                // Free the memory now, before the call has ended, so that endNext sees who still
+                // waits.
                 reservation.close();
             }
             endNext();

@@ -25,10 +25,11 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     private static final long CLOSED = -1;
 
     /**
-     * Each overcommitted byte, which is one taken beyond the pool, counts as this many unreserved
-     * bytes. The limit for unreserved bytes is divided between all stores, and is meant for network
-     * buffers. With this weight, all overcommitted memory in the process takes less than a quarter
-     * of the budget from the heap.
+     * Overcommitted bytes, which a call takes beyond its pool, are limited together with the
+     * budget's <i>unreserved</i> bytes, which are network buffers of requests without a
+     * reservation. That limit is two thirds of the budget, for all stores together. Overcommitted
+     * bytes are on the heap, so each counts this many times. They then stay below a quarter of the
+     * budget.
      */
     private static final int OVERCOMMIT_WEIGHT = 3;
 
@@ -40,6 +41,8 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
 
     private volatile long overcommitted;
     private volatile @Nullable Wait latestWait;
+
+    /** Whether {@link #dependsOn} has registered this reservation with the evictor. */
     private volatile boolean dependsOnClient;
 
     public Reservation(MemoryBudget memory, Use use) {
@@ -47,7 +50,10 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         this.use = use;
     }
 
-    /** Makes sure that at least this much is held. Otherwise, returns false and holds nothing. */
+    /**
+     * Tries to hold at least {@code bytes}, without waiting. If that fails, it returns false, and
+     * has also given back what it held before.
+     */
     public boolean tryAcquire(long bytes) {
         if (!memory.isBounded() || bytes <= held) {
             return true;
@@ -61,8 +67,9 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Like {@link #tryAcquire}, for a call that cannot wait. It goes ahead of the waiting calls. If
-     * the larger amount does not fit, it returns false and keeps what it has.
+     * Tries to hold at least {@code bytes}, for a call that cannot wait. Unlike {@link
+     * #tryAcquire}, it goes ahead of the waiting calls. If the larger amount does not fit, it
+     * returns false and keeps what it has.
      */
     public boolean tryGrowTo(long bytes) {
         long before = Math.max(held, 0);
@@ -77,12 +84,13 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Like {@link #tryGrowTo}, but what the pool lacks may be overcommitted until this is closed.
-     * So slow receivers of other responses do not make it fail.
+     * Tries {@link #tryGrowTo}, and if the pool has no room, overcommits the missing bytes until
+     * the reservation is closed. So slow receivers of other responses do not make it fail. Returns
+     * false if the limit for overcommitted bytes is reached too.
      */
     public boolean tryOvercommitTo(long bytes) {
         if (tryGrowTo(bytes)) {
-            overcommit(0);
+            setOvercommitted(0);
             return true;
         }
         long lacking = bytes - Math.max(held, 0);
@@ -93,9 +101,10 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
             memory.quotas().of(Kind.UNRESERVED).reportShortage();
             return false;
         }
-        overcommit(lacking);
+        setOvercommitted(lacking);
+        // Another thread may have closed the reservation meanwhile.
         if (held == CLOSED) {
-            overcommit(0);
+            setOvercommitted(0);
         }
         return true;
     }
@@ -111,27 +120,32 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         }
     }
 
-    /** Holds an amount that somebody else was charged for until now, even if it does not fit. */
+    /**
+     * Holds an amount that somebody else was charged for until now, even if it does not fit. The
+     * other holder must release its own charge.
+     */
     public void takeOver(long bytes) {
         memory.poolOf(use).take(bytes);
         replaceWith(bytes);
     }
 
+    /** Counts a refusal because the store has too many unreserved bytes, and returns its error. */
     final RefusedException tooManyWait(long bytes) {
         return memory.refusal(use, bytes, "but too many wait already");
     }
 
-    /** What it has from the pool now. */
+    /** The bytes that this reservation has from the pool now, without overcommitted ones. */
     public long heldBytes() {
         return Math.max(held, 0);
     }
 
     /** Sets how many bytes are held beyond the pool. */
-    private void overcommit(long bytes) {
+    private void setOvercommitted(long bytes) {
         if (bytes != overcommitted) {
             long more = bytes - OVERCOMMITTED.getAndSet(this, bytes);
             var _ = memory.chargeUnreserved(OVERCOMMIT_WEIGHT * more);
-            // The metrics show the true size, under its true use.
+            // That has counted the weighted bytes as REQUESTS in the metrics. Replace them with the
+            // real bytes, under this reservation's use.
             memory.count(Use.REQUESTS, -OVERCOMMIT_WEIGHT * more);
             memory.count(use, more);
         }
@@ -157,7 +171,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
 
     /**
      * Waits for an amount that {@link #tryAcquire} did not get. One of the callbacks runs, possibly
-     * within this call, unless this is closed first. They must not take long.
+     * before this method returns, unless the reservation is closed first. They must not take long.
      */
     public void await(long bytes, Runnable granted, Consumer<RefusedException> refused) {
         long largest = memory.attainableBytes();
@@ -180,10 +194,10 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
         if (tryAcquire(bytes)) {
             return;
         }
-        CompletableFuture<Long> over = new CompletableFuture<>();
-        await(bytes, () -> over.complete(bytes), over::completeExceptionally);
+        CompletableFuture<Long> waitOver = new CompletableFuture<>();
+        await(bytes, () -> waitOver.complete(bytes), waitOver::completeExceptionally);
         try {
-            over.get();
+            waitOver.get();
         } catch (ExecutionException e) {
             if (e.getCause() instanceof RefusedException refused) {
                 throw refused;
@@ -193,8 +207,9 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     }
 
     /**
-     * Says that from now on, this call's client decides how long the memory is held. If it stops
-     * reading while others wait, its call ends; see {@link PausedClientEvictor}.
+     * Records that the memory is now held until the client of {@code call} has read its response.
+     * If that client stops reading while other calls wait, its call ends; see {@link
+     * PausedClientEvictor}.
      */
     public void dependsOn(Call call) {
         if (memory.isBounded() && !dependsOnClient) {
@@ -210,12 +225,17 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     /** Gives back what is held beyond this amount. */
     public void shrinkTo(long bytes) {
         if (bytes < held) {
+            // The pool only takes back whole amounts, so take the smaller one, and give back the
+            // old one.
             memory.poolOf(use).take(bytes);
             replaceWith(bytes);
         }
     }
 
-    /** Holds an amount that was taken from the pool, and gives back the previous one. */
+    /**
+     * Holds an amount that the caller has taken from the pool, and gives back the previous one. If
+     * the reservation is closed, it gives back the new amount instead.
+     */
     private void replaceWith(long bytes) {
         if (bytes == 0 && held == 0) {
             return;
@@ -239,7 +259,7 @@ public sealed class Reservation implements AutoCloseable permits ArrivingRequest
     @Override
     public void close() {
         give(HELD.getAndSet(this, CLOSED));
-        overcommit(0);
+        setOvercommitted(0);
         if (dependsOnClient) {
             memory.paused().remove(this);
         }

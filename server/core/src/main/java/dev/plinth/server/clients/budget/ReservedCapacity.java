@@ -19,7 +19,10 @@ public final class ReservedCapacity {
         private final long bytes;
         private final Runnable displaced;
 
-        /** Guarded by the enclosing object. */
+        /**
+         * Whether {@link ReservedCapacity#keep} has made the slot permanent. Guarded by the lock of
+         * the capacity.
+         */
         private boolean isKept;
 
         private Slot(long bytes, Runnable displaced) {
@@ -40,10 +43,11 @@ public final class ReservedCapacity {
     }
 
     /**
-     * Takes a provisional slot.
+     * Takes a provisional slot, and displaces the oldest provisional slots if that is needed to
+     * make room.
      *
      * @param displaced runs on any thread if a newer call takes the slot; must not block
-     * @return null if the slots that are kept leave no room
+     * @return null if the permanent slots leave no room
      */
     public @Nullable Slot enter(long bytes, Runnable displaced) {
         long limit = limitBytes.getAsLong();

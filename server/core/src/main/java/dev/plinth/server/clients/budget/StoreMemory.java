@@ -19,9 +19,10 @@ import java.util.function.Predicate;
 /**
  * Limits what a member keeps in memory for its data: the key index, and the leases with their keys.
  * Both can outgrow a small member long before the database reaches its quota. The member would be
- * killed, and killed again at each start. So it refuses the writes of its own clients that would
- * add to a part that is full. Entries of the log are always applied. This class also refuses puts
- * while other stores need the rest of the disk.
+ * killed for lack of memory, and killed again at each start. So while the index or the leases are
+ * full, the member refuses those writes of its own clients that would add to them. Entries of the
+ * log are always applied. This class also refuses puts while other stores need the rest of the
+ * disk.
  *
  * <p>Any thread. While there is room, a check reads two counters.
  */
@@ -29,26 +30,33 @@ public final class StoreMemory {
     /** One limited kind of memory, the key index or the leases, with its use and its limit. */
     public static final class Part {
         private final String label;
-        private final String complaint;
+        private final String errorFormat;
         private final LongSupplier usedBytes;
+
+        /** The total is never below this, so a smaller use needs no call of {@link #findTotal}. */
         private final long limitBytesMin;
-        private final LongSupplier findLimit;
+
+        /** Returns the limit for all stores of the process together. May be slow. */
+        private final LongSupplier findTotal;
+
         private final MemoryQuota quota;
         private final AtomicLong refusals = new AtomicLong();
+
+        /** The result of {@link #findTotal}; -1 until it is first needed. */
         private volatile long totalBytes = -1;
 
         private Part(
                 String label,
-                String complaint,
+                String errorFormat,
                 LongSupplier usedBytes,
                 long limitBytesMin,
-                LongSupplier findLimit,
+                LongSupplier findTotal,
                 MemoryQuota quota) {
             this.label = label;
-            this.complaint = complaint;
+            this.errorFormat = errorFormat;
             this.usedBytes = usedBytes;
             this.limitBytesMin = limitBytesMin;
-            this.findLimit = findLimit;
+            this.findTotal = findTotal;
             this.quota = quota.withTotal(this::totalBytes);
         }
 
@@ -60,14 +68,14 @@ public final class StoreMemory {
             return usedBytes.getAsLong();
         }
 
-        /** The limit; 0 if there is none. */
+        /** This store's limit; 0 if there is none. */
         public long limitBytes() {
             return quota.limitBytes();
         }
 
         private long totalBytes() {
             if (totalBytes < 0) {
-                totalBytes = findLimit.getAsLong();
+                totalBytes = findTotal.getAsLong();
             }
             return totalBytes;
         }
@@ -91,7 +99,7 @@ public final class StoreMemory {
             refusals.incrementAndGet();
             return RefusedException.of(
                     EtcdError.MEMORY_BUDGET_EXCEEDED,
-                    String.format(Locale.ROOT, complaint, usedBytes(), limitBytes()));
+                    String.format(Locale.ROOT, errorFormat, usedBytes(), limitBytes()));
         }
     }
 
@@ -116,8 +124,8 @@ public final class StoreMemory {
                         store::indexUsedBytes,
                         indexBytesMin,
                         indexBytes,
-                        // The plan leaves as much again for free blocks, which only this store can
-                        // reuse.
+                        // Other stores cannot reuse this index's free blocks. The plan allows as
+                        // many free bytes as used ones, so at least half of all its memory counts.
                         quotas.of(Kind.INDEX)
                                 .withUsage(() ->
                                         Math.max(
@@ -129,7 +137,7 @@ public final class StoreMemory {
                         "memory budget exceeded: leases and their keys take %d of %d bytes; revoke"
                                 + " leases, or give the member a larger heap",
                         store.lessor()::heapBytes,
-                        0,
+                        /* limitBytesMin= */ 0,
                         () -> leaseBytes,
                         quotas.of(Kind.LEASES).withUsage(store.lessor()::heapBytes));
     }
@@ -153,21 +161,34 @@ public final class StoreMemory {
         return unbounded(store, new StoreQuotas());
     }
 
-    /** Limits only the use of the disk. */
+    /**
+     * Creates an instance without limits on memory, which refuses puts only when the disk is short.
+     */
     public static StoreMemory unbounded(KeyValueStore store, StoreQuotas quotas) {
-        return new StoreMemory(store, 0, () -> 0, 0, quotas);
+        return new StoreMemory(
+                store,
+                /* indexBytesMin= */ 0,
+                /* indexBytes= */ () -> 0,
+                /* leaseBytes= */ 0,
+                quotas);
     }
 
     public List<Part> parts() {
         return List.of(index, leases);
     }
 
-    /** Refuses a put if the index is full, or if it names a lease and the leases are. */
+    /**
+     * Refuses a put if the disk is short, if the index is full, or if the put names a lease and the
+     * leases are full.
+     */
     public void check(PutRequest put) throws RefusedException {
         checkPut(put.getLease() != 0);
     }
 
-    /** Checks the store's memory for a put that is not decoded. It does not look at the key. */
+    /**
+     * Makes the checks of {@link #check(PutRequest)} for a put that need not be decoded. They do
+     * not depend on the key.
+     */
     public void checkPut(boolean hasLease) throws RefusedException {
         if (isDiskShort()) {
             throw RefusedException.of(EtcdError.NO_SPACE);
@@ -205,7 +226,10 @@ public final class StoreMemory {
         return !quotas.disk().mayGrow();
     }
 
-    /** Whether the store is behind a leader's snapshot for which the disk has no room. */
+    /**
+     * Whether this member has refused a leader's snapshot for lack of disk space, and the store has
+     * not reached that snapshot's index since.
+     */
     public boolean lacksSnapshot(long appliedIndex) {
         return quotas.disk().lacksSnapshot(appliedIndex);
     }
@@ -218,8 +242,9 @@ public final class StoreMemory {
     /**
      * Whether puts are refused because the index is full.
      *
-     * <p>A compaction keeps the keys that were deleted in its own revision. If that is the current
-     * one, only a further write lets the next compaction remove them. So that write is allowed.
+     * <p>A compaction keeps the keys that were deleted in its own revision. If the store is
+     * compacted at its current revision, only a further write lets the next compaction remove those
+     * keys. So in that state, this returns false although the index is full.
      */
     public boolean mustCompact() {
         return index.isFull() && store.compactRevision() < store.currentRevision();

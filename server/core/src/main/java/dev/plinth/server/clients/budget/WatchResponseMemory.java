@@ -7,9 +7,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory of one long watch response, from before it is copied until its client has read it. It
- * counts as backlog if there is room, so that events do not wait behind lists. Otherwise it waits
- * like the response of a range. Any thread.
+ * The memory of one long watch response, from before it is copied until its client has read it. If
+ * there is room, it is charged to the budget's <i>backlog</i>, which is the memory for data that
+ * waits for slow clients, so that events do not wait behind lists. Otherwise it waits for a {@link
+ * Reservation}, like the response of a range. Any thread.
  */
 public final class WatchResponseMemory implements AutoCloseable {
     /**
@@ -25,13 +26,14 @@ public final class WatchResponseMemory implements AutoCloseable {
     private volatile @Nullable RefusedException refusal;
 
     /**
-     * Asks for the memory.
+     * Asks for the memory, without blocking. {@link #isWaiting} then says whether it is still to
+     * come.
      *
-     * @param waited runs when a wait is over, possibly within this call; must not take long
+     * @param afterWait runs when a wait is over, possibly within this call; must not take long
      */
-    public static WatchResponseMemory of(MemoryBudget memory, long bytes, Runnable waited) {
+    public static WatchResponseMemory of(MemoryBudget memory, long bytes, Runnable afterWait) {
         WatchResponseMemory response = new WatchResponseMemory(memory);
-        response.ask(bytes, waited);
+        response.ask(bytes, afterWait);
         return response;
     }
 
@@ -40,22 +42,28 @@ public final class WatchResponseMemory implements AutoCloseable {
         this.reservation = new Reservation(memory, Use.READS);
     }
 
-    private void ask(long bytes, Runnable waited) {
+    private void ask(long bytes, Runnable afterWait) {
         if (bytes <= BACKLOG_BYTES_MAX && memory.tryChargeBacklog(Use.WATCHES, bytes)) {
             backlogBytes.set(bytes);
         } else if (!reservation.tryAcquire(bytes)) {
             isWaiting = true;
-            reservation.await(bytes, () -> endWait(null, waited), why -> endWait(why, waited));
+            reservation.await(
+                    bytes,
+                    () -> endWait(/* why= */ null, afterWait),
+                    why -> endWait(why, afterWait));
         }
     }
 
-    private void endWait(@Nullable RefusedException why, Runnable waited) {
+    private void endWait(@Nullable RefusedException why, Runnable afterWait) {
         refusal = why;
         isWaiting = false;
-        waited.run();
+        afterWait.run();
     }
 
-    /** Call this when the response is sent; see {@link Reservation#dependsOn}. */
+    /**
+     * Call this when the response is sent on {@code call}. If it holds a reservation, the budget
+     * may then end that call when its client stops reading while others wait.
+     */
     public void sentOn(Call call) {
         if (reservation.heldBytes() > 0) {
             reservation.dependsOn(call);
@@ -66,7 +74,9 @@ public final class WatchResponseMemory implements AutoCloseable {
         return isWaiting;
     }
 
-    /** Why the memory will never come; null if it is held. Ask when the wait is over. */
+    /**
+     * Why the memory was refused; null if it is held. Valid only while {@link #isWaiting} is false.
+     */
     public @Nullable RefusedException refusal() {
         return refusal;
     }

@@ -17,9 +17,10 @@ public final class CallBarrier implements BarrierCallback {
     }
 
     /**
-     * Creates the callback, and pins the call's {@link Permit} until the wait is over.
+     * Creates the callback, and pins the call's {@link Permit} until the wait is over. The pin
+     * keeps the call's memory charged even if the client cancels meanwhile.
      *
-     * @param next must not block
+     * @param next continues the call if the wait succeeds; must not block
      */
     public static BarrierCallback pinning(UnaryCall call, Runnable next) {
         call.permit().pin();

@@ -19,9 +19,9 @@ import io.grpc.StatusRuntimeException;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
- * The checks at the start of every call. The cluster must have agreed on a version, a learner only
- * supports a few methods unless it is a replica, the metadata must be valid, and if the caller
- * requires a leader, there must be one, or an election that will soon bring one.
+ * Makes the checks at the start of every call. The cluster must have agreed on a version. A learner
+ * supports only a few methods, unless it is a read replica. The metadata must be valid. If the
+ * caller requires a leader, there must be one, or an election that will soon bring one.
  */
 public final class CallGuard {
 
@@ -30,7 +30,8 @@ public final class CallGuard {
     private final boolean servesAsLearner;
 
     /**
-     * @param servesAsLearner whether the member is a replica
+     * @param servesAsLearner whether the member is a read replica, which serves all calls although
+     *     it is a learner
      */
     public CallGuard(LocalMember member, boolean servesAsLearner) {
         this.member = member;
@@ -38,12 +39,13 @@ public final class CallGuard {
     }
 
     /**
-     * Adds the checks for methods that learners do not support to the start of a handler's calls.
+     * Wraps a handler so that each of its calls must pass {@link #check} first. It is for methods
+     * that learners do not support.
      */
     public Call.Handler before(Call.Handler handler) {
         return call -> {
             try {
-                check(false, call.headers());
+                check(/* allowedOnLearner= */ false, call.headers());
             } catch (RefusedException refused) {
                 call.close(ErrorMapping.status(refused));
                 return Call.Listener.NONE;
@@ -77,8 +79,9 @@ public final class CallGuard {
     }
 
     /**
-     * The error for a call that this member cannot serve. As etcd 3.5, it has the code Unavailable,
-     * because the clients of that version try again or elsewhere only after that code.
+     * The error for a call that this member cannot serve. While the member runs as etcd 3.5, the
+     * error has the code Unavailable, because the clients of that version try again or elsewhere
+     * only after that code.
      */
     private RefusedException notHere(EtcdError error) {
         return member.runsAs(CompatVersion.V3_5)
@@ -90,6 +93,7 @@ public final class CallGuard {
         return "true".equals(headers.get("hasleader"));
     }
 
+    /** Whether a header's value, which has one byte in each char, is valid UTF-8. */
     private static boolean isUtf8(String bytes) {
         for (int i = 0; i < bytes.length(); i++) {
             if (bytes.charAt(i) > Byte.MAX_VALUE) {
@@ -105,11 +109,11 @@ public final class CallGuard {
             case RefusedException refused -> ErrorMapping.status(refused);
             case MvccException refused -> ErrorMapping.status(MvccRefusals.refusal(refused));
             case StatusRuntimeException known -> known.getStatus();
-            // A rejection means that the store has stopped. Only the password pool rejects work
+            // A rejected task means that the store has stopped. Only the password pool rejects work
             // when it is full, and its caller handles that.
             case DatabaseException.NotOpen _, RejectedExecutionException _ ->
                     ErrorMapping.status(RefusedException.of(EtcdError.STOPPED));
-            // The log has a line for the page already, however many calls fail.
+            // Do not log each failed call: the damaged page has been logged once already.
             case DatabaseException.Corrupted _ ->
                     Status.DATA_LOSS.withDescription(fault.getMessage());
             default -> {

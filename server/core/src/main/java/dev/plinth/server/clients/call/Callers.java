@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Determines which user makes a call.
  *
- * <p>One of etcd's two types of tokens, the simple one, contains a log index. A member that has not
- * applied the log up to there may not know the token yet, so it waits. Without authentication, none
- * of this is checked.
+ * <p>etcd has two types of tokens, simple ones and JWTs. A simple token contains a log index. A
+ * member that has not applied the log up to there may not know the token yet, so the call waits.
+ * While authentication is off, no token is checked.
  */
 public final class Callers {
     private static final String BEARER = "Bearer ";
@@ -35,7 +35,7 @@ public final class Callers {
         void run(Caller caller) throws RefusedException;
     }
 
-    /** Called if the request cannot continue. */
+    /** Receives the error if the request cannot continue. */
     public interface Refusal {
         void refuse(RefusedException reason);
     }
@@ -61,7 +61,8 @@ public final class Callers {
     /** Runs the action with the call's user, or rejects the call. */
     public void identify(UnaryCall call, Action action) {
         if (awaitsToken(call.call())) {
-            // Anybody can make up such a token, and must not keep others waiting with it.
+            // Anybody can make up a token with a future index, so the call must not keep its turn
+            // in the scheduler while it waits.
             call.permit().giveUpTurn();
         }
         identify(
@@ -73,6 +74,7 @@ public final class Callers {
                 call::refuse);
     }
 
+    /** Whether the member has yet to apply the log up to the index in the call's token. */
     private boolean awaitsToken(Call call) {
         String token = auth.isEnabled() ? token(call.headers()) : null;
         return token != null
@@ -105,13 +107,17 @@ public final class Callers {
             return name == null ? Caller.NOBODY : auth.certified(name);
         }
         long index = auth.tokens().index(token);
+        // The text does not have the format of this member's tokens.
         if (index < 0) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_TOKEN);
         }
         return Long.compareUnsigned(member.appliedIndex(), index) >= 0 ? auth.caller(token) : null;
     }
 
-    /** Runs the action, immediately or on another thread, or reports the error. */
+    /**
+     * Runs the action with the user of the permit's call: immediately, or on another thread after a
+     * wait for the token. Errors go to {@code refusal}.
+     */
     public void identify(Permit permit, Action action, Refusal refusal) {
         Caller caller;
         try {
@@ -134,8 +140,9 @@ public final class Callers {
 
     /**
      * Waits until the member has applied a token's log index. The member keeps this object until
-     * the timeout, so it drops its reference to a call that ends earlier. That call's request is no
-     * longer charged, and anybody could fill the heap with such calls and a made-up token.
+     * the timeout, even if the call ends earlier. So this object drops its reference to a call that
+     * has ended. Otherwise, anybody could fill the heap with cancelled calls that have a made-up
+     * token, because their requests are no longer charged.
      */
     private final class TokenWait implements BarrierCallback {
         private final AtomicReference<@Nullable Waiter> waiter;
@@ -170,7 +177,10 @@ public final class Callers {
         }
     }
 
-    /** Waits for the user. For threads that may block. */
+    /**
+     * Returns the user of the permit's call, and blocks while the member has to catch up with the
+     * token.
+     */
     Caller await(Permit permit) throws RefusedException, InterruptedException {
         CompletableFuture<Caller> found = new CompletableFuture<>();
         identify(permit, found::complete, found::completeExceptionally);

@@ -9,6 +9,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * What the services know about the client of a connection. All calls of the connection share it.
  *
+ * @param origin where the calls come from, also if they are made in this process for a remote
+ *     client
  * @param address null for a caller in this process
  * @param certificateUser the user of calls without a token; null unless certificates name users
  * @param unread the responses that the client has not read yet; null for a caller in this process,
@@ -24,9 +26,10 @@ public record Client(
         FlowCache flowCache,
         AtomicLong abandonedBytes) {
     /**
-     * A client of gRPC.
+     * Creates the client of a gRPC connection.
      *
-     * @param commonName that of its certificate; null if it has none
+     * @param commonName the common name in the client's certificate; null if there is none
+     * @param certificatesNameUsers whether that common name identifies the client's user
      */
     public static Client connected(
             SocketAddress address, @Nullable String commonName, boolean certificatesNameUsers) {
@@ -41,7 +44,13 @@ public record Client(
 
     /** A client for which the JSON gateway or another service makes a call. */
     public static Client local(Origin origin, @Nullable String certificateUser) {
-        return new Client(origin, null, certificateUser, null, new FlowCache(), new AtomicLong());
+        return new Client(
+                origin,
+                /* address= */ null,
+                certificateUser,
+                /* unread= */ null,
+                new FlowCache(),
+                new AtomicLong());
     }
 
     public static Client of(Call call) {
@@ -49,9 +58,9 @@ public record Client(
     }
 
     /**
-     * The user whom the certificate of a call names, or null. One without a common name names the
-     * empty user, who has no rights. As in etcd, its reads then get "permission denied" instead of
-     * "user name is empty", and health checks count that as healthy.
+     * The user whom the certificate of a call names, or null. A certificate without a common name
+     * names the empty user, who has no rights. As in etcd, that user's reads then get "permission
+     * denied" instead of "user name is empty", and health checks count that as healthy.
      *
      * <p>A call with the header {@code grpcgateway-accept} has come through a gRPC gateway. It gets
      * no user, because the certificate is the gateway's own, and not that of its client.

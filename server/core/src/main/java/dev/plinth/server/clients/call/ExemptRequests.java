@@ -5,7 +5,7 @@ package dev.plinth.server.clients.call;
  * when a keyspace has reached its limit of open calls. Any thread.
  */
 public interface ExemptRequests {
-    /** Longer requests are not exempt, so they need not be decoded to tell. */
+    /** Longer requests are not exempt, so they can be refused without being decoded. */
     int BYTES_MAX = 256;
 
     /** Whether an encoded request is exempt. A malformed one is not. */

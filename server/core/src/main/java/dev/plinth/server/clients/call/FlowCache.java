@@ -5,21 +5,23 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers the scheduler's {@link Flow} for a connection, so that its calls need not look up their
- * user each time. Any thread.
+ * Remembers the scheduler's {@link Flow} for a connection. A flow is a group of calls that gets one
+ * fair share, and it depends on the user. With this cache, calls that have the same token need not
+ * look up their user each time. Any thread.
  */
 public final class FlowCache {
+    /** A flow, with the token of the call for which it was looked up. */
     private record Taken(@Nullable String token, Flow flow) {}
 
-    private volatile @Nullable Taken taken;
+    private volatile @Nullable Taken cached;
 
     /** The flow of the latest call, if that had the same token; otherwise null. */
     public @Nullable Flow flowFor(@Nullable String token) {
-        Taken now = taken;
+        Taken now = cached;
         return now != null && Objects.equals(now.token(), token) ? now.flow() : null;
     }
 
     public void remember(@Nullable String token, Flow flow) {
-        taken = new Taken(token, flow);
+        cached = new Taken(token, flow);
     }
 }

@@ -9,8 +9,8 @@ import dev.plinth.walio.io.Clock;
 /**
  * Where the services record what they did and how long it took.
  *
- * @param observers are told about every call, while there are any
- * @param log gets the faults of calls
+ * @param observers the listeners that are told about every call, if any are registered
+ * @param log receives the unexpected errors of calls
  */
 public record Measurements(
         Clock clock,

@@ -20,9 +20,10 @@ import java.util.function.Supplier;
  * @param auth users, roles and tokens
  * @param quota limit for the size of the database
  * @param memory limits for the key index and the leases
- * @param policy further limits for its clients
- * @param servesAsLearner whether it is a replica: it serves all calls even without a vote
- * @param others the keyspaces beside it
+ * @param policy further limits for the store's clients
+ * @param servesAsLearner whether the member is a read replica, which serves all calls although it
+ *     has no vote
+ * @param others tells the main store about the keyspaces on the same member
  */
 public record MemberState(
         LocalMember member,

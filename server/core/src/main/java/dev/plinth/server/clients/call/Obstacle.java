@@ -12,9 +12,9 @@ import java.util.stream.Stream;
  * The states in which a store refuses valid calls on this member, whoever makes them. The health
  * checks, the metrics, the status and {@code plinth ctl doctor} all get them from here. Each state
  * is tested with the same method that decides the refusal. A new limit must be listed here, or they
- * will all call the store healthy.
+ * will all report the store as healthy while it refuses calls.
  *
- * <p>The texts name no key, user or path, because the probes need no login. Any thread.
+ * <p>The texts name no key, user or path, because the health checks need no login. Any thread.
  */
 public enum Obstacle {
     NO_VERSION,
@@ -48,13 +48,18 @@ public enum Obstacle {
             "the open calls have used up their memory, so new calls are refused",
             "Close some streams, or give the member more memory.");
 
-    /** Begins what a status says about a shortage. */
+    /**
+     * The prefix of each error in a status response that reports a {@linkplain #isShortage
+     * shortage}.
+     */
     public static final String ERROR_PREFIX = "etcdserver: plinth: refusing calls: ";
 
     private final String text;
     private final String remedy;
 
-    /** For a state that the tools describe in etcd's words. */
+    /**
+     * Creates an obstacle without a text of its own, because the tools describe it in etcd's words.
+     */
     Obstacle() {
         this("", "");
     }
@@ -86,6 +91,7 @@ public enum Obstacle {
                 .toList();
     }
 
+    /** Whether this obstacle, if it holds, is one of those that {@link #failingHealth} reports. */
     private boolean failsHealth(MemberState state) {
         return switch (this) {
             case DISK, SNAPSHOT, INDEX, CALLS -> true;
@@ -94,7 +100,7 @@ public enum Obstacle {
             case LEASES, TOKENS -> false;
             // As in etcd, the store is healthy until the first refused put raises the alarm.
             case QUOTA -> false;
-            // etcd has its own words for these.
+            // These are no shortages. Health checks and the status report them in etcd's words.
             case NO_VERSION, NO_LEADER, LEARNER, DAMAGE, ALARM_NOSPACE, ALARM_CORRUPT -> false;
         };
     }
@@ -110,7 +116,7 @@ public enum Obstacle {
             case DAMAGE -> member.damage() != null;
             case ALARM_NOSPACE -> state.alarms().isActive(AlarmType.NOSPACE);
             case ALARM_CORRUPT -> state.alarms().isActive(AlarmType.CORRUPT);
-            // The next put raises the alarm, which then says the same.
+            // The next put raises the alarm NOSPACE. From then on, only the alarm is reported.
             case QUOTA -> state.quota().isFull() && !ALARM_NOSPACE.holds(state);
             case DISK -> memory.isDiskShort();
             case SNAPSHOT -> memory.lacksSnapshot(member.appliedIndex());
@@ -123,8 +129,9 @@ public enum Obstacle {
     }
 
     /**
-     * Whether it is a lack of space or memory that raises no alarm. Only those have a text and a
-     * remedy. Clients must still reach such a store to make room, and a restart does not help.
+     * Whether this obstacle is a <i>shortage</i>: a lack of space or memory for which no alarm is
+     * active. Only shortages have a text and a remedy. Clients must still reach such a store to
+     * make room, and a restart does not help.
      */
     public boolean isShortage() {
         return !text.isEmpty();

@@ -20,9 +20,10 @@ import org.jspecify.annotations.Nullable;
  * object, on any thread. All else runs on the call's loop.
  */
 public final class OpenCallCharge implements Runnable {
+    /** The charge for a call without its headers. */
     private static final long CALL_BYTES = 6 << 10;
 
-    /** What a put takes, with its headers. */
+    /** The charge for a usual call, such as a put, with its headers. */
     static final long USUAL_BYTES = CALL_BYTES + 512;
 
     /**
@@ -40,6 +41,10 @@ public final class OpenCallCharge implements Runnable {
     private static final Set<String> CONTENDERS =
             Set.of(LockGrpc.SERVICE_NAME, ElectionGrpc.SERVICE_NAME);
 
+    /**
+     * The method that renews leases. Its calls may exceed the usual limit, so that leases do not
+     * expire.
+     */
     private static final String RENEWAL = LeaseGrpc.getLeaseKeepAliveMethod().getFullMethodName();
 
     private final Call call;
@@ -55,7 +60,8 @@ public final class OpenCallCharge implements Runnable {
      * Wraps a method so that its calls are charged, and are refused if the quota has no room.
      *
      * @param method must listen with a {@link RequestReader}, unless it ends the call at its start
-     * @param exempt the requests that get through even then; null if it has none
+     * @param exempt recognizes the requests that are served even if the quota has no room; null if
+     *     the method has none
      */
     public static ServedMethod around(
             ServedMethod method, CallQuota quota, @Nullable ExemptRequests exempt) {
@@ -87,13 +93,15 @@ public final class OpenCallCharge implements Runnable {
             return Call.Listener.NONE;
         }
         if (isRenewal || isContender) {
-            // Their charge has no room for responses that the client does not read.
+            // The charge for these calls does not cover a queue of unread responses, so allow only
+            // a short one.
             var _ = call.keepQueueShort();
         }
         Call.Listener listener;
         try {
             listener = handler.start(call);
         } catch (RuntimeException | Error fault) {
+            // No permit will release the charge, so release it here.
             run();
             throw fault;
         }
@@ -130,7 +138,10 @@ public final class OpenCallCharge implements Runnable {
         chargedBytes = 0;
     }
 
-    /** The listener of a call that was refused at its start. It is charged until it ends. */
+    /**
+     * The listener of a call that its method has refused at the start. It releases the charge when
+     * the call has ended.
+     */
     private final class Refused implements Call.Listener {
         @Override
         public void message(byte[] array, int offset, int length) {}

@@ -23,7 +23,7 @@ public final class OtherStores {
     private volatile IntSupplier troubled = () -> 0;
     private volatile Supplier<@Nullable String> diskStall = () -> null;
 
-    /** Sets what answers {@link #count} and {@link #troubled}. Neither may block. */
+    /** Sets the functions behind {@link #count} and {@link #troubled}. They must not block. */
     public void countWith(IntSupplier all, IntSupplier inTrouble) {
         count = all;
         troubled = inTrouble;
@@ -39,19 +39,20 @@ public final class OtherStores {
         return troubled.getAsInt();
     }
 
-    /** Sets what answers {@link #diskStall}. It may not block. */
+    /** Sets the function behind {@link #diskStall}. It must not block. */
     public void watchDiskWith(Supplier<@Nullable String> complaint) {
         diskStall = complaint;
     }
 
     /**
-     * Describes how the writes of keyspaces show that the member's disk hangs; null if they do not.
+     * Returns a message if the writes of keyspaces show that the member's disk hangs; otherwise
+     * null.
      */
     public @Nullable String diskStall() {
         return diskStall.get();
     }
 
-    /** Adds the count to a status, unless it is 0. */
+    /** Writes the number of keyspaces into a status, unless it is 0. */
     public void addTo(StatusResponse.Builder status) {
         int keyspaces = count();
         if (keyspaces > 0) {
@@ -63,7 +64,8 @@ public final class OtherStores {
     }
 
     /**
-     * The count in a status; 0 if it comes from etcd, from a keyspace, or from a cluster without.
+     * The number of keyspaces in a status; 0 if the status comes from etcd, from a keyspace, or
+     * from a cluster without keyspaces.
      */
     public static long countIn(StatusResponse status) {
         List<Long> values = status.getUnknownFields().getField(COUNT_FIELD).getVarintList();

@@ -23,38 +23,45 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps track of what one call holds: its turn in the scheduler, the memory for its request and its
- * response, and its place among the open calls. The end of the call closes the permit, which
- * releases each of these exactly once, except as described below. What another thread acquires
- * after that is released at once.
+ * response, and its charge against a keyspace's limit of open calls. The end of the call closes the
+ * permit, which releases each of these exactly once, except as described below. What another thread
+ * acquires after that is released at once.
  *
  * <p>Two things may outlive the call, because its client could otherwise fill the heap by sending
  * requests and cancelling them:
  *
  * <ul>
- *   <li>Whoever passes the call to a barrier, a pool or a timer {@linkplain #pin pins} it. The
- *       request and the open call stay charged until the last pin is gone.
+ *   <li>Whoever passes the call to a read barrier, a thread pool or a timer {@linkplain #pin pins}
+ *       it. The request and the open call stay charged until the last pin is gone.
  *   <li>A call whose write is in the log counts as a part of that write, until {@link
  *       #endProposal}. The proposal may also keep the turn; see {@link #beginProposal}.
  * </ul>
  *
  * <p>A method whose name ends in {@code OrWait} returns true if the call may go on now. Otherwise,
  * the call is refused or resumed later. It gives up its turn before it waits for memory or for its
- * client, since those who have the memory may need that turn.
+ * client, since the calls that have the memory may need that turn to finish.
  *
- * <p>Any thread may close, pin and unpin, but only one at a time may acquire. Closing sets a mark
- * and then reads what is held. Acquiring stores what it holds and then reads the mark. So at least
- * one of the two sees the other. Closing costs one atomic swap. A pin costs two atomic additions,
- * or nothing in a process without keyspaces. The permit is the call's job, which saves an object.
+ * <p>Any thread may close, pin and unpin, but only one at a time may acquire. Closing marks the
+ * permit as closed, and then reads what is held. Acquiring stores what it holds, and then checks
+ * whether the permit is closed. So if the two race, at least one of them releases it. Closing costs
+ * one atomic swap. A pin costs two atomic additions, or nothing in a process without keyspaces. The
+ * permit is also the call's {@link Job} in the scheduler, which saves an object.
  */
 public final class Permit extends Job implements ResponseCharging.Memory {
     /** The code that serves the call. */
     public interface Holder {
-        /** A wait for a turn or a rate limit is over. On the call's loop, unless it has ended. */
+        /**
+         * Continues the call after a wait for a turn or a rate limit. Runs on the call's event
+         * loop, and only if the permit is still open.
+         */
         void resumeAfterWait();
 
         void refuse(RefusedException reason);
 
-        /** Runs within {@link Permit#close}. A pin that it takes still keeps the charges. */
+        /**
+         * Runs within {@link Permit#close}. It may still call {@link Permit#pin} to keep the
+         * request and the open call charged.
+         */
         default void closed() {}
     }
 
@@ -75,7 +82,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     private static final int GROWTH_PARTS = 16;
 
-    /** Like the gateway, this counts a request's bytes and what they are decoded to. */
+    /**
+     * A request from the JSON gateway is charged twice, as in the gateway: once for its bytes, and
+     * once for what they are decoded to.
+     */
     private static final int GATEWAY_COPIES = 2;
 
     /**
@@ -96,12 +106,12 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     private final Holder holder;
 
     /**
-     * Whether the process has other stores, and a memory budget. Only then do pins count, so this
-     * must not change after the first request.
+     * Whether there is a memory budget, and the process has keyspaces. Pins count only if this is
+     * true, so it must not change after the first request.
      */
     private boolean sharesHeap;
 
-    /** The pins, and one more until the permit is closed. */
+    /** The number of pins, plus one until the permit is closed. */
     private volatile int references = 1;
 
     private volatile Runnable onClose = Mark.OPEN;
@@ -120,13 +130,19 @@ public final class Permit extends Job implements ResponseCharging.Memory {
      */
     private volatile @Nullable Reservation uncovered;
 
-    /** The length of a request that the gateway charges, but only until the end of the call. */
+    /**
+     * The length of a request that the JSON gateway has charged; 0 if there is none. The gateway
+     * releases its charge when the call ends, even if the call is pinned.
+     */
     private volatile int gatewayBytes;
 
     /** Null as long as the response needs no memory. */
     private volatile @Nullable Reservation response;
 
-    /** Whether the connection's {@link UnreadResponses} may know this call. */
+    /**
+     * Whether the call may be waiting in the connection's {@link UnreadResponses}, or be counted
+     * there.
+     */
     private volatile boolean isAmongUnread;
 
     /**
@@ -140,8 +156,9 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
     /**
      * The memory of a proposed call, without its log entry. It is charged only if the call ends
-     * before the proposal does. The value is negative before that charge, positive after it, and 0
-     * without a proposal.
+     * before the proposal does. The sign says whether that has happened: the size is stored as a
+     * negative number before the charge, and as a positive one after it. 0 means that there is no
+     * proposal, or that {@link #sharesHeap} is false.
      */
     private volatile long proposalBytes;
 
@@ -154,7 +171,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         this.sharesHeap = memory.isBounded() && memory.quotas().of(Kind.SHARED).isShared();
     }
 
-    /** A further permit, for a step that needs a turn of its own. The caller must close it. */
+    /**
+     * Creates a second permit for the same call, for a step that needs a turn of its own. The
+     * caller must close it.
+     */
     public Permit forStep(Holder step) {
         return new Permit(call, memory, step);
     }
@@ -201,7 +221,9 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
-    /** Releases what pins keep. */
+    /**
+     * Releases the request's memory and the open call, once the permit is closed and has no pins.
+     */
     private void releasePinned() {
         if (arriving != null) {
             arriving.end();
@@ -216,12 +238,18 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         return onClose.equals(Mark.CLOSED);
     }
 
-    /** Whether the call has ended, and work for it would only prolong its charges. */
+    /**
+     * Whether work for the call should be skipped, because the call has ended and only pins keep
+     * its memory charged. Always false while pins do not count.
+     */
     public boolean isAbandoned() {
         return sharesHeap && isClosed();
     }
 
-    /** Runs a short task when the permit is closed, or now if it is. At most one per call. */
+    /**
+     * Runs a short task when the permit is closed, or now if it is closed already. A call can have
+     * only one such task.
+     */
     public void whenClosed(Runnable task) {
         if (!ON_CLOSE.compareAndSet(this, Mark.OPEN, task)) {
             Check.that(isClosed(), "the call has a task for its end already");
@@ -230,8 +258,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     }
 
     /**
-     * Sets the task that cancels the call's latest wait for a token. It runs when the permit is
-     * closed, or now if it is closed already, and may run twice.
+     * Sets the task that cancels the call's latest wait for the log entry of its auth token. It
+     * runs when the permit is closed, or now if it is closed already, and may run twice.
      */
     void cancelTokenWaitWith(Runnable task) {
         cancelTokenWait = task;
@@ -243,9 +271,9 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     // Pins.
 
     /**
-     * Keeps the call's request and its place among the open calls charged until {@link #unpin},
-     * even if the call ends. Call this before a queue gets the call, unless that queue forgets a
-     * call that has ended.
+     * Keeps the call's request and the open call itself charged until {@link #unpin}, even if the
+     * call ends. Call this before a queue gets the call, unless that queue forgets a call that has
+     * ended.
      */
     public void pin() {
         if (sharesHeap) {
@@ -253,9 +281,13 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
-    /** Call this once for each {@link #pin}, after any pin for the next wait. */
+    /**
+     * Removes one {@link #pin}. If the call goes on to another wait, pin it for that wait first, so
+     * that it stays charged in between.
+     */
     public void unpin() {
-        // A pin may come between the two steps. Its own end then gets here again.
+        // Another thread may pin between the decrement and the compareAndSet. Its unpin then does
+        // the release.
         if (sharesHeap
                 && REFERENCES.decrementAndGet(this) == 0
                 && REFERENCES.compareAndSet(this, 0, RELEASED)) {
@@ -303,10 +335,13 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     }
 
     /**
-     * Keeps {@code outer} pinned for as long as this permit is pinned. It is for an internal call
-     * that has ended, and that was made for the outer call, such as a lock's transaction.
+     * Keeps {@code outer} pinned for as long as this permit is pinned. Call this on the permit of
+     * an internal call, such as a lock's transaction, after that call has ended.
+     *
+     * @param outer the permit of the client's call for which the internal call was made
      */
     public void passPinsTo(Permit outer) {
+        // Pin this permit while onRelease is set. The count is negative if it is released already.
         if (sharesHeap && REFERENCES.incrementAndGet(this) > 0) {
             outer.pin();
             onRelease = outer::unpin;
@@ -314,7 +349,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         unpin();
     }
 
-    /** Takes over the charge for a tenant's open call. Call this before the first request. */
+    /**
+     * Takes over the charge for a keyspace's open call, and runs {@code release} when the permit is
+     * closed and has no pins. Call this before the first request.
+     */
     void holdOpenCall(Runnable release) {
         onRelease = release;
         sharesHeap |= memory.isBounded();
@@ -326,6 +364,11 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
     // The turn, and rate limits.
 
+    /**
+     * Asks the scheduler for a turn. Returns true if the call has it now.
+     *
+     * @param isExempt whether the call may skip the scheduler's queue
+     */
     public boolean takeTurnOrWait(Flow flow, Resource resource, long cost, boolean isExempt) {
         Outcome outcome = requestTurn(flow, resource, cost, isExempt);
         if (isClosed()) {
@@ -338,7 +381,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         return outcome == Outcome.STARTED;
     }
 
-    /** Ends a turn, or the wait for one, whose time says nothing about the server's speed. */
+    /**
+     * Ends the call's turn, or its wait for one. The scheduler does not use the turn's duration to
+     * measure the server's speed.
+     */
     public void giveUpTurn() {
         endTurn(/* isMeasured= */ false);
     }
@@ -351,6 +397,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         isSuspended = true;
     }
 
+    /** Continues a suspended call on its event loop, unless the permit is closed by then. */
     public void resumeLater() {
         call.later(() -> {
             if (!isClosed()) {
@@ -360,7 +407,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         });
     }
 
-    /** Whether the call may be waiting for a turn or a rate limit. A proposed one is not. */
+    /**
+     * Whether the call may be waiting for a turn or a rate limit. False once a proposal has its
+     * turn.
+     */
     boolean isSuspended() {
         return isSuspended && !proposalHasTurn;
     }
@@ -413,6 +463,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         newUncovered().acquireArrived(bytes);
     }
 
+    /** Releases {@link #uncovered}, and replaces it by an empty reservation, which it returns. */
     private Reservation newUncovered() {
         releaseUncovered();
         Reservation own = new Reservation(memory, Use.REQUESTS);
@@ -420,7 +471,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         return own;
     }
 
-    /** A stream calls this when it no longer keeps its latest request. */
+    /**
+     * Releases the charge of {@link #chargeUncovered}. A stream calls this when it no longer keeps
+     * its latest request.
+     */
     public void releaseUncovered() {
         Reservation own = uncovered;
         if (own != null) {
@@ -428,6 +482,7 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
+    /** Records the length of a request that the JSON gateway has charged. This charges nothing. */
     void chargedByGateway(int requestBytes) {
         if (requestBytes > gatewayBytes) {
             gatewayBytes = requestBytes;
@@ -448,8 +503,9 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     // The response's memory.
 
     /**
-     * Makes sure that the call holds this much memory for its response, until that is sent. If it
-     * waits, drop all that was read for it.
+     * Makes sure that the call holds this much memory for its response, until that is sent. If this
+     * returns false, the caller must drop what it has read for the response, because nothing is
+     * reserved during the wait.
      *
      * @param retry runs once the call has the memory, if it must wait; must not take long
      */
@@ -464,18 +520,24 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         return false;
     }
 
-    /** See {@link Reservation#tryGrowTo}. */
+    /**
+     * Tries to hold {@code bytes} in total for the response, without waiting, and ahead of waiting
+     * calls.
+     */
     @Override
     public boolean tryReserve(long bytes) {
         return bytes <= 0 || response().tryGrowTo(bytes);
     }
 
-    /** See {@link Reservation#tryOvercommitTo}. */
+    /**
+     * Works like {@link #tryReserve}, but may take a limited amount beyond the pool for responses.
+     */
     @Override
     public boolean tryOvercommit(long bytes) {
         return bytes <= 0 || response().tryOvercommitTo(bytes);
     }
 
+    /** The response's reservation, which is created on first use. */
     private Reservation response() {
         Reservation own = response;
         if (own == null) {
@@ -513,15 +575,17 @@ public final class Permit extends Job implements ResponseCharging.Memory {
             return true;
         }
         isAmongUnread = true;
-        // It may have waited for memory before. Other clients need that now.
+        // The call may hold memory from an earlier wait. Other clients can use that during this
+        // wait.
         shrinkResponseTo(0);
         giveUpTurn();
         return unread.passOrWait(this, retry);
     }
 
     /**
-     * Counts the memory of a response until the client has read it. A long response is counted
-     * before it waits for a thread.
+     * Counts a response among its connection's unread responses, until the call ends. Short
+     * responses are not counted. For a response that is sent in pieces, the caller does this before
+     * the response waits for a thread.
      */
     public void countUnread(int bytes) {
         UnreadResponses unread =
@@ -549,9 +613,12 @@ public final class Permit extends Job implements ResponseCharging.Memory {
     // The proposal.
 
     /**
-     * Call this before a proposal gets the call. If the call ends first, it is charged as a part of
-     * the write. A pin would keep it among the open calls until the timeout if a leader loses the
-     * proposal, and so keep retries out after the election.
+     * Records that the call is about to be proposed. If the call ends before the proposal does, its
+     * memory is charged as a part of the write.
+     *
+     * <p>A proposal does not pin the call. If a leader lost the proposal, the pin would keep the
+     * call among the open calls until the timeout, and so the clients' retries after the election
+     * would be refused.
      *
      * @param requestBytes what the call keeps of its request outside of the entry
      * @param takesTurn whether the proposal keeps the call's turn until it is applied or has
@@ -568,7 +635,10 @@ public final class Permit extends Job implements ResponseCharging.Memory {
         }
     }
 
-    /** Call this when the request has become a log entry, which is charged instead. */
+    /**
+     * Releases the request's memory. Call this when the request has become a log entry, which is
+     * charged instead.
+     */
     public void releaseRequest() {
         if (gatewayBytes > 0) {
             gatewayBytes = 0;
@@ -581,7 +651,8 @@ public final class Permit extends Job implements ResponseCharging.Memory {
 
     /**
      * Charges a call that has ended while its proposal still keeps it in memory. Two threads may
-     * try this, while a third one ends the proposal. One charge at most stays.
+     * try this, while a third one ends the proposal. So each charges first, and takes its charge
+     * back unless it is the one that changes the sign of {@link #proposalBytes}.
      */
     private void chargeProposal() {
         long bytes = -proposalBytes;

@@ -25,6 +25,8 @@ final class RefusalLog {
     private static final int FINGERPRINT_DIGITS = 12;
     private static final String FEW_STARTED = text(EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
     private static final String UNHEALTHY = text(EtcdError.UNHEALTHY_CLUSTER);
+
+    // These three maps give the log message for the text of a call's error.
     private static final Map<String, String> ADDITIONS =
             Map.of(
                     FEW_STARTED, "rejecting member add request; not enough healthy members",
@@ -41,6 +43,7 @@ final class RefusalLog {
                     "rejecting member promote request; not enough healthy members",
                     text(EtcdError.LEARNER_NOT_READY),
                     "rejecting promote learner: learner is not ready");
+
     private static final String WRONG_PASSWORD = text(EtcdError.AUTHENTICATION_FAILED);
     private static final String WRONG_TOKEN = text(EtcdError.INVALID_AUTH_TOKEN);
 
@@ -50,11 +53,17 @@ final class RefusalLog {
         return ErrorMapping.text(RefusedException.of(error));
     }
 
+    /**
+     * Logs a failed call if its error is one of those in the class comment.
+     *
+     * @param request null if no valid request has arrived
+     * @param localId this member's ID
+     */
     static void refused(
             @Nullable Object request, Headers headers, Status status, long localId, Log log) {
         String error = String.valueOf(status.getDescription());
         if (error.equals(WRONG_TOKEN)) {
-            // Tells clients apart, without giving away a token that may be valid elsewhere.
+            // A hash tells clients apart, without giving away a token that may be valid elsewhere.
             String hash =
                     Hashing.sha256()
                             .hashString(String.valueOf(Callers.token(headers)), UTF_8)
@@ -104,6 +113,12 @@ final class RefusalLog {
         }
     }
 
+    /**
+     * Logs a refused change of the membership.
+     *
+     * @param message null if the error is not one that is logged
+     * @param key the name of the log field whose value is {@code member}
+     */
     private static void warn(
             @Nullable String message,
             String key,

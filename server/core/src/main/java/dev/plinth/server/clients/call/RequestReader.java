@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Receives the requests of a call, and charges them to the call's {@link Permit} while they arrive.
- * It closes the permit when the call ends. For the call's loop.
+ * It closes the permit when the call ends. It runs on the call's event loop.
  *
  * <p>While the process has keyspaces, a complete request is also charged if no reservation covers
  * it: a request on a stream, a compressed request, or one that has lost its memory because it
@@ -29,7 +29,10 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     protected final Permit permit;
     private final MemoryBudget memory;
 
-    /** Lets a request arrive once it has its early turn; null unless it waits for that turn. */
+    /**
+     * Lets a request arrive once it has the turn of {@link #takeEarlyTurnOrWait(int)}; null unless
+     * it waits for that turn.
+     */
     private @Nullable Runnable arrival;
 
     /**
@@ -38,7 +41,10 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
      */
     private @Nullable IntPredicate tryChargeCopies;
 
-    /** The length of the latest request on the wire; -1 if the call has no socket. */
+    /**
+     * The length that the latest request has announced. It stays -1 for a call from within the
+     * process, as from the JSON gateway.
+     */
     private int announcedBytes = -1;
 
     private boolean isRefused;
@@ -64,14 +70,17 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     /** Goes on with a complete request after a wait for a turn or a rate limit. */
     protected abstract void resume();
 
-    /** Whether a request waits for its memory before it arrives. Those of streams never do. */
+    /**
+     * Whether a request waits for its memory before it arrives. False by default, as for streams;
+     * the readers of unary calls return true.
+     */
     boolean waitsForMemory() {
         return false;
     }
 
     /**
-     * Lets a long request take its turn in the scheduler before it arrives and takes memory.
-     * Returns false if it has to wait.
+     * Lets a long request take an <i>early turn</i> in the scheduler, before it arrives and takes
+     * memory. Returns false if it has to wait. The default takes no turn, and returns true.
      */
     protected boolean takeEarlyTurnOrWait(int length) {
         return true;
@@ -99,11 +108,13 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
         announcedBytes = length;
         boolean isSmall = length <= ArrivingRequest.SMALL_BYTES;
         if (permit.arriving() == null && !isSmall && memory.isBounded()) {
-            permit.holdArriving(new ArrivingRequest(memory, waitsForMemory() ? this : null));
+            permit.holdArriving(
+                    new ArrivingRequest(memory, /* owner= */ waitsForMemory() ? this : null));
         }
         ArrivingRequest arriving = permit.arriving();
         if (!isSmall && !takeEarlyTurnOrWait(length)) {
-            // It takes neither heap nor a part of the budget that others could wait for.
+            // While it waits for its turn, the request takes neither heap nor a reservation that
+            // others could wait for.
             if (arriving != null) {
                 arriving.postpone(length);
             }
@@ -117,6 +128,10 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
         return arriving != null && waitsForMemory() ? Call.Memory.RESERVED : Call.Memory.UNRESERVED;
     }
 
+    /**
+     * Reserves the memory for a request that has had to wait for its early turn, and lets it
+     * arrive.
+     */
     private void arriveLate(int length, @Nullable LongSupplier connectionBytes) {
         ArrivingRequest arriving = permit.arriving();
         if (arriving == null) {
@@ -129,7 +144,8 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
     }
 
     /**
-     * Asks for the turn of a request that the gateway has yet to read and to charge.
+     * Asks for the early turn of a request that the JSON gateway has yet to read and to charge.
+     * Returns false if the request has to wait.
      *
      * @param next runs after a wait, unless the call has ended
      */
@@ -175,6 +191,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
             return;
         }
         arriving.received(bytes);
+        // Beside keyspaces, even a long request that never waits, as on a stream, may be refused.
         if (permit.sharesHeap() && !isRefused && !waitsForMemory() && announcedBytes > FREE_BYTES) {
             try {
                 arriving.checkRoom();
@@ -196,6 +213,7 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
         }
         ArrivingRequest arriving = permit.arriving();
         if (arriving != null) {
+            // The request has left the network's buffers, so release the charge for them.
             arriving.read();
         }
         if (!isRefused && (!permit.sharesHeap() || tryChargeRest(length))) {
@@ -208,7 +226,8 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
      * that has refused the call.
      */
     private boolean tryChargeRest(int length) {
-        // The gateway charges the body of a unary call itself.
+        // This is a unary call from within the process. The gateway charges the body of such a call
+        // itself.
         if (announcedBytes < 0 && waitsForMemory()) {
             permit.chargedByGateway(length);
             return true;
@@ -226,7 +245,9 @@ public abstract class RequestReader implements Call.Listener, Permit.Holder, Arr
         }
     }
 
-    /** To do more at the end, override {@link #closed}. */
+    /**
+     * Closes the permit. To do more at the end, override {@link #closed}, which the permit calls.
+     */
     @Override
     public final void ended() {
         permit.close();

@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * success="false"} are about the cluster, and not about its clients. Any thread.
  */
 final class RequestSeconds {
+    /** The error texts of invalid requests. */
     private static final Set<String> NOT_COUNTED =
             Stream.of(
                             EtcdError.KEY_NOT_PROVIDED,
@@ -43,6 +44,11 @@ final class RequestSeconds {
 
     private final Labeled<Histogram> seconds;
     private final Series readTxn;
+
+    /**
+     * Caches the series by full method name. The value is empty if the metric leaves the method
+     * out.
+     */
     private final Map<String, Optional<Series>> byMethod = new ConcurrentHashMap<>();
 
     RequestSeconds(Metrics metrics) {
@@ -53,7 +59,7 @@ final class RequestSeconds {
                         Buckets.SYNC_SECONDS,
                         "type",
                         "success");
-        readTxn = series("ReadonlyTxn", true);
+        readTxn = series("ReadonlyTxn", /* isRead= */ true);
     }
 
     private Series series(String type, boolean isRead) {
@@ -68,9 +74,10 @@ final class RequestSeconds {
         return NOT_COUNTED.stream().anyMatch(String.valueOf(status.getDescription())::startsWith);
     }
 
+    /** Records a call that has ended after {@code nanos}, unless the metric leaves it out. */
     void ended(MethodDescriptor<?, ?> method, @Nullable Object request, Status status, long nanos) {
         boolean isReadTxn = request instanceof TxnRequest txn && RequestValidator.isReadOnly(txn);
-        Series series = isReadTxn ? readTxn : of(method);
+        Series series = isReadTxn ? readTxn : seriesOf(method);
         if (series == null || (!status.isOk() && isNotCounted(status))) {
             return;
         }
@@ -85,19 +92,22 @@ final class RequestSeconds {
     private static boolean isFromTheLog(Status status) {
         return switch (status.getCode()) {
             case NOT_FOUND, FAILED_PRECONDITION, OUT_OF_RANGE, PERMISSION_DENIED -> true;
+            // A request that is too large is refused before it reaches the log.
             case INVALID_ARGUMENT -> !String.valueOf(status.getDescription()).contains("too large");
             default -> false;
         };
     }
 
-    private @Nullable Series of(MethodDescriptor<?, ?> method) {
+    private @Nullable Series seriesOf(MethodDescriptor<?, ?> method) {
         Optional<Series> known = byMethod.get(method.getFullMethodName());
         if (known == null) {
             String type =
                     type(
                             String.valueOf(method.getServiceName()),
                             String.valueOf(method.getBareMethodName()));
-            known = Optional.ofNullable(type).map(name -> series(name, name.equals("Range")));
+            known =
+                    Optional.ofNullable(type)
+                            .map(name -> series(name, /* isRead= */ name.equals("Range")));
             byMethod.put(method.getFullMethodName(), known);
         }
         return known.orElse(null);

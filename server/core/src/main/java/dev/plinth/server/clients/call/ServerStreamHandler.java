@@ -7,7 +7,11 @@ import dev.plinth.server.state.auth.Caller;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
 
-/** Runs a server-streaming method, on a thread that may block. */
+/**
+ * Runs a server-streaming method, on a thread that may block. It makes the checks of the {@link
+ * CallGuard} and identifies the caller before the method runs, and reports the call to the
+ * observers afterwards.
+ */
 public record ServerStreamHandler<Q>(
         CallGuard guard,
         boolean allowedOnLearner,
@@ -18,8 +22,9 @@ public record ServerStreamHandler<Q>(
     /** Produces the whole stream. */
     public interface Method<Q> {
         /**
-         * Waits, if necessary, until this member knows what the response and the permissions depend
-         * on.
+         * Runs before the caller is identified. A method overrides this to validate the request,
+         * and to wait until the member has applied the entries that its response and the
+         * permissions depend on.
          */
         default void prepare(Q request) throws RefusedException, InterruptedException {}
 
@@ -35,15 +40,17 @@ public record ServerStreamHandler<Q>(
         Status status = serve(received, request, sender);
         call.close(status);
         if (measurements.observers().isActive()) {
-            Status seen = status.isOk() && call.isCancelled() ? Status.CANCELLED : status;
-            EndedCall.Result result = new EndedCall.Result(seen, 0, sender.sentBytes(), null);
+            Status reported = status.isOk() && call.isCancelled() ? Status.CANCELLED : status;
+            EndedCall.Result result =
+                    new EndedCall.Result(
+                            reported, /* revision= */ 0, sender.sentBytes(), /* response= */ null);
             measurements
                     .observers()
                     .ended(
                             new EndedCall(
                                     call,
                                     Client.of(call).origin(),
-                                    null,
+                                    /* identified= */ null,
                                     request,
                                     startNanos,
                                     result));

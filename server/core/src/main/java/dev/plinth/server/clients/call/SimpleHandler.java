@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decodes the single request of a call, and starts a method without the checks, scheduling and
- * reporting of a {@link UnaryCall}. It serves locks and elections, which make further calls for
- * their client, gRPC's health service, and server streams, whose {@link ServerStreamHandler} checks
- * and reports them itself.
+ * reporting of a {@link UnaryCall}. It serves three kinds of calls: those of locks and elections,
+ * which make further calls for their client; those of gRPC's health service; and server streams,
+ * which their {@link ServerStreamHandler} checks and reports.
  *
  * @param executor runs the method; null for the call's event loop
  */
@@ -25,13 +25,13 @@ public record SimpleHandler<Q>(
         implements Call.Handler {
     /** Starts a method. It may respond immediately or later. */
     public interface Method<Q> {
-        void start(Q request, SingleRequest call);
+        void start(Q request, SingleRequest received);
     }
 
     @Override
-    public Call.Listener start(Call begun) {
+    public Call.Listener start(Call call) {
         return new SingleRequest(
-                begun,
+                call,
                 memory,
                 executor,
                 new SingleRequest.Method() {
@@ -40,13 +40,13 @@ public record SimpleHandler<Q>(
                         try {
                             method.start(request.take(decoder), request);
                         } catch (RuntimeException | Error fault) {
-                            fail(CallGuard.status(begun, fault, log));
+                            fail(CallGuard.status(call, fault, log));
                         }
                     }
 
                     @Override
                     public void fail(Status status) {
-                        begun.close(status);
+                        call.close(status);
                     }
                 });
     }

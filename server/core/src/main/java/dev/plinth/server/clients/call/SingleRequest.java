@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
  * call's {@link Method} when the client has ended its stream, on the event loop or on an executor.
  */
 public final class SingleRequest extends RequestReader {
-    /** What serves the request. Its methods are called like those of {@link RequestReader}. */
+    /**
+     * The gRPC method that serves the request. The {@link SingleRequest} passes the events of its
+     * call on to it.
+     */
     public interface Method {
         /** Runs the method, and ends the call if that throws. */
         void start(SingleRequest request);
@@ -25,7 +28,10 @@ public final class SingleRequest extends RequestReader {
         /** Ends the call with an error. */
         void fail(Status status);
 
-        /** See {@link Call.Listener#arrayFor}. */
+        /**
+         * Allocates the array that receives a request of this length, with room for it at {@link
+         * #offsetFor}.
+         */
         default byte[] arrayFor(int length) {
             return new byte[length];
         }
@@ -34,10 +40,15 @@ public final class SingleRequest extends RequestReader {
             return 0;
         }
 
+        /** Whether the request waits for its memory before it arrives. */
         default boolean waitsForMemory() {
             return false;
         }
 
+        /**
+         * May take the call's turn in the scheduler before a long request arrives. Returns false if
+         * the request has to wait. The default takes no turn.
+         */
         default boolean takeEarlyTurnOrWait(int length) {
             return true;
         }
@@ -53,20 +64,22 @@ public final class SingleRequest extends RequestReader {
          */
         default void resume() {}
 
+        /** Called whenever a wait for a turn or a rate limit is over. */
         default void waited() {}
 
+        /** Called once, when the call has ended. */
         default void closed() {}
     }
 
     /**
      * The most memory that the cancelled calls of one connection may take in the queues of
-     * executors. Beyond that, its new calls for an executor are refused. The limit of streams no
-     * longer counts cancelled calls, so while the threads are busy, a client could fill the heap by
-     * starting and cancelling them.
+     * executors. Beyond that, its new calls for an executor are refused. HTTP/2's limit of
+     * concurrent streams does not count cancelled calls, so while the threads are busy, a client
+     * could fill the heap by starting and cancelling them.
      */
     static final int ABANDONED_BYTES_MAX = 8 << 20;
 
-    /** What a call takes besides its headers. */
+    /** The estimated memory of a call, without its headers. */
     static final int CALL_BYTES = 2 << 10;
 
     private static final byte[] NO_REQUEST = new byte[0];
@@ -94,7 +107,8 @@ public final class SingleRequest extends RequestReader {
         super(call, memory);
         this.executor = executor;
         this.method = method;
-        // Two, to notice a client that violates the protocol by sending a second one.
+        // Ask for two requests, to notice a client that violates the protocol by sending a second
+        // one.
         call.request(2);
     }
 
@@ -119,7 +133,7 @@ public final class SingleRequest extends RequestReader {
 
     @Override
     protected boolean takeEarlyTurnOrWait(int bytes) {
-        // A second request only gets an error.
+        // If a request has arrived already, this second one only gets an error, and needs no turn.
         return length >= 0 || method.takeEarlyTurnOrWait(bytes);
     }
 
@@ -173,6 +187,8 @@ public final class SingleRequest extends RequestReader {
     public void halfClosed() {
         ArrivingRequest arriving = permit.arriving();
         if (arriving != null) {
+            // The client has nothing more to send, so the budget need not check that it keeps
+            // sending.
             arriving.arrived();
         }
         if (length < 0) {
@@ -212,7 +228,8 @@ public final class SingleRequest extends RequestReader {
                         if (leaveQueue()) {
                             method.start(this);
                         } else {
-                            countAbandoned(-1);
+                            // The call has ended in the queue, and closed() has counted it.
+                            countAbandoned(/* calls= */ -1);
                         }
                     });
         } catch (RejectedExecutionException _) {
@@ -231,6 +248,10 @@ public final class SingleRequest extends RequestReader {
         return wasQueued;
     }
 
+    /**
+     * Adds the memory of {@code calls} calls like this one to the connection's total for cancelled
+     * calls that are still queued.
+     */
     private void countAbandoned(int calls) {
         Client.of(call)
                 .abandonedBytes()
@@ -238,7 +259,8 @@ public final class SingleRequest extends RequestReader {
     }
 
     /**
-     * Waits until the receiver has accepted most of what was sent. For the thread that sends.
+     * Waits until the receiver has accepted most of what was sent. Only the thread that sends may
+     * call this.
      *
      * @return false if the receiver has disconnected
      */
@@ -263,8 +285,9 @@ public final class SingleRequest extends RequestReader {
     public void closed() {
         if (executor != null && leaveQueue()) {
             array = NO_REQUEST;
-            countAbandoned(1);
+            countAbandoned(/* calls= */ 1);
         }
+        // Wake a thread that waits in awaitRoom.
         ready();
         method.closed();
     }

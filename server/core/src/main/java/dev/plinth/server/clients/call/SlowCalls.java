@@ -26,9 +26,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Logs slow calls. For unary calls that took longer than {@code --warning-unary-request-duration},
- * it logs the request, without values, and the size of the response. For calls on keys that took
- * longer than 100 ms, it logs how long each step took. Any thread. A fast call costs one additional
- * clock read.
+ * it logs a <i>warning</i> with the request, without values, and the size of the response. For
+ * calls on keys that took longer than 100 ms, it logs a <i>trace</i>, which says how long each step
+ * took. It also records the duration of calls in a metric. Any thread. A fast call costs one
+ * additional clock read.
  *
  * <p>An overloaded member has nothing but slow calls, and describing each would make it slower
  * still. So this logs at most {@value #LINES_PER_SECOND_MAX} lines of each kind per second. They
@@ -41,16 +42,20 @@ import org.jspecify.annotations.Nullable;
 public final class SlowCalls {
     static final int LINES_PER_SECOND_MAX = 100;
 
+    /** The most lines of one kind in a burst; see {@link Allowance}. */
     static final int LINES_IN_A_ROW_MAX = 5;
 
-    /** For calls that have spent most of their time waiting for their turn. */
+    /**
+     * The most logged calls per second that have spent most of their time waiting for their turn.
+     */
     static final int HELD_BACK_PER_SECOND_MAX = 5;
 
     /** The most logged calls per second of all stores under one {@link SharedLimit} together. */
     static final int SHARED_CALLS_PER_SECOND_MAX = 20;
 
     /**
-     * The most for each of those stores, so that a store with a flood leaves lines to the others.
+     * The most logged calls per second of each store under a {@link SharedLimit}, so that a store
+     * with a flood of slow calls leaves lines to the others.
      */
     static final int SHARING_STORE_CALLS_PER_SECOND_MAX = 5;
 
@@ -72,8 +77,8 @@ public final class SlowCalls {
     private final RequestSeconds seconds;
     private final Allowance traces = new Allowance(LINES_PER_SECOND_MAX, LINES_IN_A_ROW_MAX);
     private final Allowance warnings;
-    private final Allowance heldBack = new Allowance(HELD_BACK_PER_SECOND_MAX, 1);
-    private volatile @Nullable SlowCallRecorder record;
+    private final Allowance heldBack = new Allowance(HELD_BACK_PER_SECOND_MAX, /* inARow= */ 1);
+    private volatile @Nullable SlowCallRecorder recorder;
 
     /** Whether a slow call that ends at a given time may be logged at all. */
     private volatile LongPredicate isWithinShare = _ -> true;
@@ -93,7 +98,10 @@ public final class SlowCalls {
         }
     }
 
-    /** Counts the lines of one kind. */
+    /**
+     * Limits the lines of one kind to {@code inARow} in each period. The period is so long that
+     * this gives {@code perSecond} lines a second.
+     */
     private static final class Allowance {
         private final int linesMax;
         private final long periodNanos;
@@ -105,6 +113,7 @@ public final class SlowCalls {
             this.periodNanos = SECOND_NANOS * inARow / perSecond;
         }
 
+        /** Counts a line, and returns whether it may be logged. */
         synchronized boolean take(long nowNanos) {
             long nowPeriod = Math.floorDiv(nowNanos, periodNanos);
             lines = nowPeriod == period ? lines + 1 : 1;
@@ -121,7 +130,7 @@ public final class SlowCalls {
         this.clock = clock;
         this.thresholdNanos = thresholdNanos;
         this.log = log;
-        // An operator who sets such a low threshold wants to see whole bursts.
+        // An operator who sets a threshold below 100 ms wants to see whole bursts.
         int inARow = thresholdNanos < TRACE_NANOS ? LINES_PER_SECOND_MAX : LINES_IN_A_ROW_MAX;
         this.warnings = new Allowance(LINES_PER_SECOND_MAX, inARow);
     }
@@ -130,8 +139,8 @@ public final class SlowCalls {
      * Sets the recorder that is told about each read and write, and that explains a slow one in the
      * log field {@code breakdown}.
      */
-    public void recordWith(SlowCallRecorder newRecord) {
-        record = newRecord;
+    public void recordWith(SlowCallRecorder newRecorder) {
+        recorder = newRecorder;
     }
 
     /** The time on the clock that measures calls. */
@@ -148,6 +157,10 @@ public final class SlowCalls {
      * parameters are the components of {@link CallTimes}, which is created only for a slow call.
      *
      * @param waitedNanos how long the call has waited before its work began
+     * @param startNanos when the call arrived
+     * @param readableNanos when its read could begin, or its write was proposed; 0 if it did
+     *     neither
+     * @param foundNanos when its read was complete; 0 if there was none
      */
     void responded(
             Call call,
@@ -161,9 +174,9 @@ public final class SlowCalls {
         long now = clock.monotonicNanos();
         long nanos = now - startNanos;
         seconds.ended(call.method(), request, status, nanos);
-        SlowCallRecorder causes = record;
-        if (causes != null && readableNanos != 0) {
-            causes.ended(startNanos, readableNanos, foundNanos, now, status.isOk());
+        SlowCallRecorder currentRecorder = recorder;
+        if (currentRecorder != null && readableNanos != 0) {
+            currentRecorder.ended(startNanos, readableNanos, foundNanos, now, status.isOk());
         }
         boolean isSlow = nanos > Math.min(TRACE_NANOS, thresholdNanos);
         if (!isSlow
@@ -180,9 +193,10 @@ public final class SlowCalls {
         Object message = request instanceof KeptRequest kept ? kept.message() : request;
         CallTimes times = new CallTimes(startNanos, readableNanos, foundNanos);
         String breakdown =
-                causes == null
+                currentRecorder == null
                         ? ""
-                        : causes.explain(startNanos, readableNanos, foundNanos, now, status.isOk());
+                        : currentRecorder.explain(
+                                startNanos, readableNanos, foundNanos, now, status.isOk());
         if (isTraced) {
             trace(call.method().getFullMethodName(), message, start, times, now, breakdown);
         }
@@ -245,6 +259,7 @@ public final class SlowCalls {
         String name = "trace[" + (times.start() & Integer.MAX_VALUE) + "]";
         List<String> steps = new ArrayList<>();
         if (times.found() == 0) {
+            // The call has completed no read, so it is logged as a write.
             steps.add(step(name, "process raft request", nanos));
         } else {
             steps.add(

@@ -9,17 +9,20 @@ import java.util.concurrent.ExecutionException;
 /**
  * Reserves memory in the {@link MemoryBudget} for the unsent messages of a server stream, such as a
  * snapshot or a streamed range. A call has at most one such object. If its client stops reading
- * while others wait for memory, the call is ended. For the thread that sends.
+ * while others wait for memory, the call is ended. Only the thread that sends may use it.
  */
 public final class StreamMemory implements AutoCloseable {
-    private final Reservation held;
+    private final Reservation reservation;
     private final CompletableFuture<?> end;
+
+    /** The latest wait of {@link #reserve}. The end of the call completes it with false. */
     private volatile CompletableFuture<Boolean> granted = new CompletableFuture<>();
 
     public StreamMemory(MemoryBudget memory, StreamSender sender) {
-        this.held = new Reservation(memory, MemoryBudget.Use.READS);
+        this.reservation = new Reservation(memory, MemoryBudget.Use.READS);
         this.end = sender.end();
-        held.dependsOn(sender.call());
+        // Let the budget end the call if its client stops reading while others wait.
+        reservation.dependsOn(sender.call());
         var _ = end.thenRun(() -> granted.complete(false));
     }
 
@@ -28,12 +31,12 @@ public final class StreamMemory implements AutoCloseable {
      * memory already goes ahead of the waiting calls.
      */
     public boolean tryReserve(long bytes) {
-        held.shrinkTo(bytes);
-        return holdsAny() ? held.tryGrowTo(bytes) : held.tryAcquire(bytes);
+        reservation.shrinkTo(bytes);
+        return holdsAny() ? reservation.tryGrowTo(bytes) : reservation.tryAcquire(bytes);
     }
 
     public boolean holdsAny() {
-        return held.heldBytes() > 0;
+        return reservation.heldBytes() > 0;
     }
 
     /** Blocks until this much is held. Returns false if the call has ended first. */
@@ -47,7 +50,7 @@ public final class StreamMemory implements AutoCloseable {
         if (end.isDone()) {
             return false;
         }
-        held.await(bytes, () -> wait.complete(true), wait::completeExceptionally);
+        reservation.await(bytes, () -> wait.complete(true), wait::completeExceptionally);
         try {
             return wait.get();
         } catch (ExecutionException e) {
@@ -60,12 +63,15 @@ public final class StreamMemory implements AutoCloseable {
 
     /** Gives back the memory of messages that the client has taken. */
     public void release() {
-        held.shrinkTo(0);
+        reservation.shrinkTo(0);
     }
 
-    /** Gives everything back when the call has ended, because the last message may still wait. */
+    /**
+     * Arranges that all memory is given back when the call ends. Until then, the last message may
+     * still wait for the client.
+     */
     @Override
     public void close() {
-        var _ = end.thenRun(held::close);
+        var _ = end.thenRun(reservation::close);
     }
 }

@@ -5,7 +5,8 @@ import dev.plinth.server.rpc.Call;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Sends a server stream as fast as the receiver accepts it. For a thread that is allowed to block.
+ * Sends a server stream as fast as the receiver accepts it. The thread that uses it must be allowed
+ * to block.
  *
  * <p>{@link #send} waits until the call has little unsent data. To create large messages only then,
  * call {@link #awaitRoom} first.
@@ -31,13 +32,19 @@ public final class StreamSender {
         return true;
     }
 
-    /** Sends a message without waiting, for a sender that holds a turn. */
+    /**
+     * Sends a message without waiting for room. A sender uses this while it holds a turn in the
+     * scheduler, which it must not keep while it waits for its client.
+     */
     public void sendAtOnce(EncodedResponse response) {
         sentBytes += response.size();
         request.call().sendMessage(response);
     }
 
-    /** Completes at the end of the call, when nothing waits for the receiver. Ask only once. */
+    /**
+     * Returns a future that completes at the end of the call, when no message waits for the
+     * receiver any more. Call this at most once.
+     */
     CompletableFuture<?> end() {
         CompletableFuture<Boolean> end = new CompletableFuture<>();
         request.permit().whenClosed(() -> end.complete(true));
@@ -48,7 +55,7 @@ public final class StreamSender {
         return request.call();
     }
 
-    /** The size of all messages so far. For the thread that sends them. */
+    /** The size of all messages so far. Only the thread that sends them may ask. */
     public long sentBytes() {
         return sentBytes;
     }

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * first response counts.
  */
 public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
-    /** What the calls of a member share. */
+    /** The objects that all unary calls of a store share. */
     public record Shared(
             LocalMember member,
             SlowCalls slowCalls,
@@ -57,7 +57,8 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     private final Shared shared;
     private final long startNanos;
 
-    // When a read could begin, and when it was complete; 0 if there was none.
+    // When a read could begin, and when it was complete; 0 if there was none. For a write,
+    // readableNanos is when it was proposed.
     private volatile long readableNanos;
     private volatile long foundNanos;
 
@@ -70,7 +71,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     /** Whether somebody observed calls when this one began. */
     private final boolean isObserved;
 
-    /** Set before the call is passed to another thread. */
+    /** The user of {@link #madeBy}. Set before the call is passed to another thread. */
     private @Nullable String user;
 
     private volatile boolean responded;
@@ -139,6 +140,10 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         return hasAskedForTurn;
     }
 
+    /**
+     * Records how long the call has waited so far, at the end of each wait for a turn or a rate
+     * limit.
+     */
     @Override
     public final void waited() {
         waitedNanos = shared.slowCalls().nowNanos() - startNanos;
@@ -155,16 +160,17 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
     }
 
     /**
-     * The call has done its work, and is about to respond.
+     * Called when the call has done its work and is about to respond, so that a subclass can report
+     * the cost to the scheduler.
      *
-     * @param bytes of the response, without those that are read later
-     * @param readNanos how long it has read; 0 for a write
+     * @param bytes the size of the response; 0 if it is read from the store only while it is sent
+     * @param readNanos how long the read took; 0 for a write
      */
     protected void worked(long bytes, long readNanos) {}
 
-    /** Stores the request, for the log of slow calls. */
-    public void asks(Object what) {
-        request = what;
+    /** Stores the request, for the observers and the log of slow calls. */
+    public void asks(Object newRequest) {
+        request = newRequest;
     }
 
     /**
@@ -181,13 +187,14 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         foundNanos = doneNanos;
     }
 
-    /** Records that a write is about to be proposed, for the same purpose. */
+    /** Records that a write is about to be proposed, for the log of slow calls. */
     public void proposing() {
         readableNanos = shared.slowCalls().nowNanos();
     }
 
-    /** Whether the call came over HTTP, or from another service in this process. */
+    /** Whether the call is made within this process: by the JSON gateway, or by another service. */
     public boolean isOfGateway() {
+        // Only gRPC connections count their unread responses.
         return Client.of(call).unread() == null;
     }
 
@@ -218,7 +225,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         return call.nanosLeft();
     }
 
-    /** Sends a response with a header. */
+    /** Sends a response that consists of {@code body} and a header with {@code revision}. */
     public void respond(long revision, ResponseBody body) {
         respond(message(revision, body));
     }
@@ -231,6 +238,7 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
 
     public void respond(EncodedResponse response) {
         if (!RESPONDED.compareAndSet(this, false, true)) {
+            // The call has ended with another response or an error, so drop this one.
             response.release();
             permit.giveUpTurn();
             permit.releaseUnread();
@@ -241,7 +249,8 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         worked(response.isPaced() ? 0 : response.size(), readNanos);
         int size = response.size();
         if (response.isPaced()) {
-            // Each of its pieces takes a turn.
+            // The body is read from the store in pieces while it is sent. Each piece takes a turn
+            // of its own, so end the call's turn first.
             permit.endTurn(/* isMeasured= */ true);
         } else {
             permit.countUnread(size);
@@ -251,7 +260,8 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         } finally {
             permit.endTurn(/* isMeasured= */ true);
         }
-        // The client decides how long the rest is held. A short response is a part of its call.
+        // Keep only the response's own size, because the client decides how long it is held. A
+        // short response needs no charge.
         permit.shrinkResponseTo(size < UnreadResponses.COUNTED_BYTES_MIN ? 0 : size);
         report(response, Status.OK);
     }
@@ -294,10 +304,13 @@ public abstract class UnaryCall implements SingleRequest.Method, ResponsePacer {
         permit.giveUpTurn();
         if (RESPONDED.compareAndSet(this, false, true)) {
             call.close(status);
-            report(null, status);
+            report(/* response= */ null, status);
         }
     }
 
+    /**
+     * Reports the end of the call to the observers, the log of refusals, and the log of slow calls.
+     */
     private void report(@Nullable EncodedResponse response, Status status) {
         if (isObserved) {
             EndedCall.Result result =

@@ -6,7 +6,7 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.concurrent.Executor;
 
 /**
- * Decodes the request of a unary call, does the checks at the start of every call, and starts the
+ * Decodes the request of a unary call, makes the checks of the {@link CallGuard}, and starts the
  * method.
  *
  * @param executor runs the method, which may block
@@ -30,6 +30,7 @@ public record UnaryHandler<Q>(
             @Override
             protected void run() throws RefusedException {
                 Q request = reader().take(decoder);
+                // Keep the request for the observers and the log of slow calls.
                 asks(request);
                 guard.check(allowedOnLearner, begun.headers());
                 method.start(request, this);

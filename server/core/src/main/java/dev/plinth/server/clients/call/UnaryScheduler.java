@@ -11,16 +11,16 @@ public interface UnaryScheduler {
     UnaryScheduler OPEN = new UnaryScheduler() {};
 
     /**
-     * Whether a call that has its request may start its method. Otherwise, it is refused, or comes
-     * here again after a wait.
+     * Returns whether a call whose request has arrived may start its method now. If not, the call
+     * is refused, or this is asked again after a wait.
      */
     default boolean admitOrWait(UnaryCall call) {
         return true;
     }
 
     /**
-     * Blocks until a call may read so much more of a long response. Returns an action that ends
-     * this turn, which the caller must run after the read.
+     * Blocks until a call has the turn to read the next {@code bytes} of a long response from the
+     * store. Returns an action that ends this turn, which the caller must run after the read.
      */
     default Runnable awaitPiece(Call call, long bytes) throws InterruptedException {
         return () -> {};

@@ -21,9 +21,10 @@ import org.jspecify.annotations.Nullable;
  * because the messages that open the window also arrive there. So if the unread responses take too
  * much memory, further calls wait before they create theirs.
  *
- * <p>Long watch responses with previous pairs are sent in <i>parts</i>. These wait in the same way,
- * but only for each other. A proxy leaves the streams of slow clients unread, on a connection that
- * also carries everyone's calls.
+ * <p>Long watch responses with previous key-value pairs are sent in <i>parts</i>. These wait in the
+ * same way, but are counted separately, so that they never hold up unary calls. That matters behind
+ * a proxy, which leaves the streams of slow clients unread on a connection that also carries
+ * everyone's calls.
  *
  * <p>A waiting call continues when another call on the connection ends. There always is another
  * one: one with an unread response, or one that was just woken. Counting a response takes a lock
@@ -47,7 +48,7 @@ public final class UnreadResponses {
 
     private final ConnectionBacklog events = new ConnectionBacklog();
 
-    /** Written with the lock held. */
+    /** The bytes of the unread responses, without parts. Written with the lock held. */
     private volatile long bytes;
 
     private long unreadPartBytes;
@@ -61,13 +62,14 @@ public final class UnreadResponses {
     }
 
     /**
-     * What the connection's watch streams hold, apart from long parts, if their policy counts it.
+     * A separate count of the connection's other unread watch messages, which are not sent in
+     * parts. Only keyspaces use it.
      */
     public ConnectionBacklog events() {
         return events;
     }
 
-    /** The unread responses and parts of watch streams together. */
+    /** The bytes of the unread responses and of the unread parts together. */
     public synchronized long countedBytes() {
         return bytes + unreadPartBytes;
     }
@@ -80,27 +82,30 @@ public final class UnreadResponses {
     /**
      * Delays a call if too many responses are unread.
      *
-     * @param rest continues the call; it runs on the thread that ends another call, so it must not
+     * @param retry continues the call; it runs on the thread that ends another call, so it must not
      *     take long
      * @return whether the call may continue immediately
      */
-    synchronized boolean passOrWait(Permit permit, Runnable rest) {
+    synchronized boolean passOrWait(Permit permit, Runnable retry) {
         if (!isFull() || permit.call().isCancelled()) {
             return true;
         }
-        waiting.put(permit, rest);
+        waiting.put(permit, retry);
         return false;
     }
 
     synchronized void add(Permit permit, long responseBytes) {
-        // A cancelled call may have ended already.
+        // A cancelled call may have ended already, and then nobody would subtract its bytes.
         if (!permit.call().isCancelled()) {
             permit.unreadBytes += responseBytes;
             bytes += responseBytes;
         }
     }
 
-    /** Call this when a call has ended that was delayed or has a counted response. */
+    /**
+     * Forgets a call, and wakes waiting ones if there is room. Call this at the end of each call
+     * that was delayed or has a counted response.
+     */
     void remove(Permit permit) {
         synchronized (this) {
             waiting.remove(permit);
@@ -111,9 +116,11 @@ public final class UnreadResponses {
     }
 
     /**
-     * Counts a part of a watch stream, unless too much of other parts is unread.
+     * Counts a part of a watch stream and returns true, unless too many bytes of earlier parts are
+     * unread.
      *
-     * @param othersMax a second limit for what is unread already
+     * @param othersMax the caller's own limit for the bytes of those earlier parts, which applies
+     *     besides the connection's
      * @param retry after a refusal, runs once when something has been read; must not take long
      */
     public synchronized boolean tryAddPart(long partBytes, long othersMax, Runnable retry) {
@@ -125,7 +132,12 @@ public final class UnreadResponses {
         return true;
     }
 
-    /** Stops counting a part, or waiting for it if the size is 0. May wake other streams. */
+    /**
+     * Stops counting a part, and cancels the wait that {@link #tryAddPart} has registered for
+     * {@code retry}. May wake other streams.
+     *
+     * @param partBytes 0 to only cancel the wait
+     */
     public void removePart(long partBytes, Runnable retry) {
         synchronized (this) {
             waitingStreams.remove(retry);
@@ -154,7 +166,8 @@ public final class UnreadResponses {
             try {
                 next.getValue().run();
             } catch (RejectedExecutionException _) {
-                // The call that has ended must still give its memory back.
+                // The store is stopping. Do not throw, because the caller must still release the
+                // memory of the call that has ended.
                 next.getKey().refuse(RefusedException.of(EtcdError.STOPPED));
             }
         }

@@ -4,7 +4,8 @@
  *
  * <p>Each call has a {@code RequestReader}, which listens to the transport, and a {@code Permit},
  * which keeps track of the call's turn and memory. The reader of a call with one request is a
- * {@code SingleRequest}. If there is also one response, that starts a {@code UnaryCall}.
+ * {@code SingleRequest}. If the call also has just one response, the {@code SingleRequest} starts a
+ * {@code UnaryCall}.
  */
 @NullMarked
 package dev.plinth.server.clients.call;

@@ -24,9 +24,10 @@ import java.util.concurrent.Executor;
  * Binds the methods of etcd's gRPC services {@code Lock} and {@code Election} to {@link
  * LockService} and {@link ElectionService}. Each call runs on a thread that may block.
  *
- * @param own the member's other services
+ * @param own the member's key-value, watch and lease services, which locks and elections call
  * @param background runs the calls, which wait for a long time
- * @param quota is charged for what the calls keep
+ * @param quota the store's limit for open calls, which is charged for the keys and values that
+ *     these calls keep in memory
  */
 public record ConcurrencyServices(
         LocalServices own, Executor background, MemoryBudget memory, CallQuota quota, Log log) {

@@ -35,8 +35,10 @@ final class ContenderStore extends WatchingStore<StatusException> {
      * The result of {@link #enter}. A contender keeps it while it waits, so it contains no values
      * of the store.
      *
+     * @param isFirst whether no other contender is ahead, so that this one has the lock or leads
      * @param isNew whether the lease had no place before
-     * @param hasOtherValue whether it had one, with another value than the one it asked for
+     * @param hasOtherValue whether the lease had a place already, whose value differs from the
+     *     requested one
      */
     record Entered(
             ContenderQueue.Place place,
@@ -51,6 +53,7 @@ final class ContenderStore extends WatchingStore<StatusException> {
         this.own = own;
     }
 
+    /** Creates an error with the gRPC code UNKNOWN. */
     static StatusException unknown(String text) {
         return Status.UNKNOWN.withDescription(text).asException();
     }
@@ -63,16 +66,19 @@ final class ContenderStore extends WatchingStore<StatusException> {
      * Charges a response of the store that the call keeps in memory, in place of the previous
      * charge. Throws if the quota has no room.
      */
-    void keeps(MessageLite response) throws StatusException {
-        own.keeps(response.getSerializedSize());
+    void chargeKept(MessageLite response) throws StatusException {
+        own.chargeKept(response.getSerializedSize());
     }
 
-    /** Replaces that charge by one for a single key, which the call watches. */
-    void keepsOnly(ByteString key) throws StatusException {
-        own.keeps(key.size());
+    /** Charges only a key that the call watches, in place of the previous charge. */
+    void chargeOnlyKey(ByteString key) throws StatusException {
+        own.chargeKept(key.size());
     }
 
-    /** Withdraws the key of a caller, even if that has disconnected. */
+    /**
+     * Runs {@code cleanup}, which deletes the caller's key, even if the caller has disconnected.
+     * Errors are ignored.
+     */
     void withdraw(Cleanup cleanup) {
         own.isDetached = true;
         try {
@@ -86,7 +92,7 @@ final class ContenderStore extends WatchingStore<StatusException> {
      * Returns the lease for a contender's key. If the client gave none (0), this is a new lease of
      * 60 s, which the client must renew.
      */
-    long session(long lease) throws StatusException {
+    long leaseOrGrant(long lease) throws StatusException {
         if (lease != 0) {
             return lease;
         }
@@ -111,6 +117,7 @@ final class ContenderStore extends WatchingStore<StatusException> {
             ContenderQueue.Entry entry = queue(name).enter(lease, value);
             TxnResponse txn = entry.response();
             boolean isNew = txn.getSucceeded();
+            // If the key existed, the transaction's first response has read it.
             ByteString present =
                     isNew ? value : txn.getResponses(0).getResponseRange().getKvs(0).getValue();
             return new Entered(
@@ -134,7 +141,7 @@ final class ContenderStore extends WatchingStore<StatusException> {
     protected KeyWatch watch(ByteString key, ByteString end, long startRevision)
             throws StatusException, InterruptedException {
         // This may be the key of another contender, which is longer than the caller's request.
-        keepsOnly(key);
+        chargeOnlyKey(key);
         return new KeyWatch(own, key, end, startRevision);
     }
 

@@ -29,20 +29,21 @@ final class ElectionService {
 
     static CampaignResponse campaign(CampaignRequest request, ContenderStore candidates)
             throws StatusException, InterruptedException {
-        long lease = candidates.session(request.getLease());
+        long lease = candidates.leaseOrGrant(request.getLease());
         ContenderQueue<StatusException> queue = candidates.queue(request.getName());
         ContenderStore.Entered entered =
                 candidates.enter(request.getName(), lease, request.getValue());
         Place place = entered.place();
         if (entered.hasOtherValue()) {
             try {
-                var _ = leading(queue.proclaim(place, lease, request.getValue()));
+                // The lease has a key already, with another value. Replace that value.
+                var _ = headerIfLeading(queue.proclaim(place, lease, request.getValue()));
             } catch (StatusException | StatusRuntimeException e) {
                 candidates.withdraw(() -> queue.leave(place));
                 throw e;
             }
         }
-        awaitOffice(candidates, queue, entered);
+        awaitLeadership(candidates, queue, entered);
         LeaderKey.Builder leader =
                 LeaderKey.newBuilder()
                         .setName(request.getName())
@@ -53,10 +54,11 @@ final class ElectionService {
     }
 
     /**
-     * Blocks until the candidate is the leader. If its caller goes away first, this withdraws its
-     * key.
+     * Blocks until the candidate is the leader. This withdraws the candidate's key if the caller
+     * goes away first, or if the wait is refused for lack of resources and this call has created
+     * the key.
      */
-    private static void awaitOffice(
+    private static void awaitLeadership(
             ContenderStore candidates,
             ContenderQueue<StatusException> queue,
             ContenderStore.Entered entered)
@@ -68,7 +70,8 @@ final class ElectionService {
                 throw ContenderStore.unknown("election: session is expired");
             }
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
-            // A refused campaign must not win later. An older key may be that of a leader.
+            // A refused campaign must not win later. But a key that existed before this call stays,
+            // because it may be that of the leader.
             boolean isRefused = Status.fromThrowable(e).getCode() == Status.Code.RESOURCE_EXHAUSTED;
             if (candidates.isCallerGone() || (isRefused && entered.isNew())) {
                 candidates.withdraw(() -> queue.leave(place));
@@ -81,23 +84,26 @@ final class ElectionService {
             throws StatusException {
         LeaderKey leader = request.getLeader();
         Place place = place(request.hasLeader(), leader);
-        long lease = candidates.session(leader.getLease());
+        long lease = candidates.leaseOrGrant(leader.getLease());
         TxnResponse response =
                 candidates.queue(leader.getName()).proclaim(place, lease, request.getValue());
-        return ProclaimResponse.newBuilder().setHeader(leading(response)).build();
+        return ProclaimResponse.newBuilder().setHeader(headerIfLeading(response)).build();
     }
 
     /**
      * Returns the header of a proclamation, and throws if it failed because the caller is not the
      * leader.
      */
-    private static ResponseHeader leading(TxnResponse proclaimed) throws StatusException {
+    private static ResponseHeader headerIfLeading(TxnResponse proclaimed) throws StatusException {
         if (!proclaimed.getSucceeded()) {
             throw ContenderStore.unknown("election: not leader");
         }
         return proclaimed.getHeader();
     }
 
+    /**
+     * The key that a request's field {@code leader} names. Throws if the request lacks that field.
+     */
     private static Place place(boolean hasLeader, LeaderKey leader) throws StatusException {
         if (!hasLeader) {
             throw ContenderStore.unknown("\"leader\" field must be provided");
@@ -110,7 +116,7 @@ final class ElectionService {
         LeaderKey leader = request.getLeader();
         Place place = place(request.hasLeader(), leader);
         // Without a lease, etcd grants one here too, although nothing uses it.
-        long _ = candidates.session(leader.getLease());
+        long _ = candidates.leaseOrGrant(leader.getLease());
         TxnResponse response = candidates.queue(leader.getName()).leave(place);
         return ResignResponse.newBuilder().setHeader(response.getHeader()).build();
     }
@@ -121,7 +127,7 @@ final class ElectionService {
         if (oldest.getKvsCount() == 0) {
             throw ContenderStore.unknown("election: no leader");
         }
-        candidates.keeps(oldest);
+        candidates.chargeKept(oldest);
         return response(oldest);
     }
 
@@ -132,18 +138,21 @@ final class ElectionService {
                 .build();
     }
 
-    /** Sends the leaders as fast as the receiver accepts them, until something fails. */
+    /**
+     * Sends the current leader and each change of it, as fast as the receiver accepts them. It ends
+     * only with an exception.
+     */
     static void observe(LeaderRequest request, ContenderStore candidates, SingleRequest receiver)
             throws StatusException, InterruptedException {
         candidates.observe(
                 request.getName(),
                 leader -> {
-                    candidates.keeps(leader);
+                    candidates.chargeKept(leader);
                     awaitRoom(receiver);
                     receiver.call().sendMessage(EncodedResponse.of(response(leader)));
                     // The value stays in memory until the client has read it.
                     awaitRoom(receiver);
-                    candidates.keepsOnly(leader.getKvs(0).getKey());
+                    candidates.chargeOnlyKey(leader.getKvs(0).getKey());
                 });
     }
 

@@ -45,7 +45,8 @@ final class KeyWatch implements WatchingStore.Changes<StatusException> {
         while (true) {
             EncodedResponse encoded = call.next();
             if (encoded == null) {
-                // etcd's text, since locks wait for the deletion of a key.
+                // The stream has ended. This is etcd's text, which speaks of a delete because locks
+                // wait for the deletion of a key.
                 throw Status.UNKNOWN
                         .withDescription("lost watcher waiting for delete")
                         .asException();

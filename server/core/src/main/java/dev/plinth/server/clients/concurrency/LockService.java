@@ -28,7 +28,7 @@ final class LockService {
 
     static LockResponse lock(LockRequest request, ContenderStore contenders)
             throws StatusException, InterruptedException {
-        long lease = contenders.session(request.getLease());
+        long lease = contenders.leaseOrGrant(request.getLease());
         ContenderStore.Entered entry = contenders.enter(request.getName(), lease, ByteString.EMPTY);
         ByteString key = entry.place().key();
         LockResponse.Builder response = LockResponse.newBuilder().setKey(key);
@@ -40,17 +40,18 @@ final class LockService {
         if (entry.isFirst()) {
             return response.setHeader(entry.header()).build();
         }
-        RangeResponse turn;
+        RangeResponse ownKey;
         try {
-            turn = contenders.queue(request.getName()).awaitTurn(entry.place());
+            ownKey = contenders.queue(request.getName()).awaitTurn(entry.place());
         } catch (StatusException | StatusRuntimeException | InterruptedException e) {
             // Like etcd, this deletes the key even if another call with the same lease uses it.
             contenders.withdraw(() -> contenders.delete(key));
             throw e;
         }
-        if (turn == null) {
+        if (ownKey == null) {
+            // The key was deleted during the wait, as when its lease has ended.
             throw ContenderStore.unknown("mutex: session is expired");
         }
-        return response.setHeader(turn.getHeader()).build();
+        return response.setHeader(ownKey.getHeader()).build();
     }
 }

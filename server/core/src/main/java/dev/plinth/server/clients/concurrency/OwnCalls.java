@@ -27,9 +27,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Calls the member's own services for the client of a lock or an election, with its credentials.
- * The thread that waits for a response also runs the events of these calls.
+ * These calls have no event loop: their events are queued, and the thread that waits for a response
+ * runs them.
  */
 final class OwnCalls {
+    /** The headers of the client's call that are passed on. */
     private static final List<String> FORWARDED = List.of("token", "authorization", "hasleader");
 
     /**
@@ -47,12 +49,18 @@ final class OwnCalls {
     private final LocalServices services;
     private final CallQuota quota;
     private final SingleRequest received;
+
+    /** The client's call of the lock or election service. */
     private final Call outer;
+
     private final Headers headers;
     private final Client client;
     private final BlockingQueue<Runnable> events = new LinkedBlockingQueue<>();
 
-    /** Whether the calls go on when their client has gone. */
+    /**
+     * Whether the calls go on when their client has gone, and ignore its deadline. {@link
+     * ContenderStore} sets this.
+     */
     boolean isDetached;
 
     // Guarded by this object's lock.
@@ -74,14 +82,16 @@ final class OwnCalls {
         if (chargedBytes > 0) {
             quota.release(chargedBytes);
         }
+        // Wake the thread that waits in Open.next, so that it notices the end.
         events.add(() -> {});
     }
 
     /**
-     * Charges a key or value of the store that the call keeps while it waits, also for its client
-     * to read. This replaces the previous charge.
+     * Charges a key or value that the client's call keeps in memory while it waits, either for the
+     * store or for its client to read. This replaces the previous charge. Throws if the quota has
+     * no room.
      */
-    synchronized void keeps(int bytes) throws StatusException {
+    synchronized void chargeKept(int bytes) throws StatusException {
         long more = (bytes <= KEPT_BYTES_FREE ? 0 : KEPT_COPIES * bytes) - chargedBytes;
         if (hasEnded || more == 0) {
             return;
@@ -152,6 +162,7 @@ final class OwnCalls {
 
         /** Waits for a response; null if the call has ended with success. */
         @Nullable EncodedResponse next() throws StatusException, InterruptedException {
+            // The first response comes unasked. Each further one must be requested.
             if (hasRead) {
                 call.readResponse();
             }
@@ -186,6 +197,7 @@ final class OwnCalls {
             call.cancel();
             if (!isClosed) {
                 isClosed = true;
+                // A queue may still have this call. Keep the client's call charged for that long.
                 call.passPinsTo(received.permit());
             }
             if (unread != null) {

@@ -14,7 +14,7 @@ import java.util.random.RandomGenerator;
  * when the store starts.
  *
  * @param state this member and its data
- * @param cluster what concerns the whole cluster
+ * @param cluster the operations that reach the whole cluster or its leader
  * @param random for jitter
  * @param scheduler gives this store's calls their fair share of the process
  */
@@ -51,8 +51,8 @@ public record ServiceContext(
     }
 
     /**
-     * Returns a copy whose calls go through the process's scheduler, under the name of a keyspace.
-     * Close its {@link #scheduler} when the store stops.
+     * Returns a copy whose calls go through the process's scheduler, where the store has the name
+     * {@code keyspace}. Close its {@link #scheduler} when the store stops.
      */
     public ServiceContext sharing(Fairness fairness, String keyspace) {
         CallScheduler opened = fairness.open(keyspace, state, measurements);

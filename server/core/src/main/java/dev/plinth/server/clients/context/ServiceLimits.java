@@ -7,7 +7,8 @@ package dev.plinth.server.clients.context;
  * @param txnOperationsMax maximum number of compares, and of operations per branch, in a
  *     transaction
  * @param watchProgressIntervalNanos time between progress notifications for idle watchers
- * @param electionTimeoutNanos how often to check the streams that require a leader
+ * @param electionTimeoutNanos raft's election timeout, which is how often the streams that require
+ *     a leader are checked
  * @param requestTimeoutNanos how long a call may wait until this member knows the caller's token
  */
 public record ServiceLimits(
@@ -26,7 +27,7 @@ public record ServiceLimits(
     public static final ServiceLimits DEFAULT =
             new ServiceLimits(1_572_864, 128, 600_000_000_000L, 1_000_000_000L, 7_000_000_000L);
 
-    /** Increases the progress interval to its minimum. */
+    /** Checks the limits, and raises a progress interval that is too short to the minimum. */
     public ServiceLimits {
         if (requestBytesMax < 0 || txnOperationsMax < 0 || electionTimeoutNanos <= 0) {
             throw new IllegalArgumentException("negative limit, or no election timeout");

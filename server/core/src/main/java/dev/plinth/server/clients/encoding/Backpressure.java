@@ -16,6 +16,7 @@ public final class Backpressure implements ResponsePacer {
 
     /**
      * @param isReady whether the receiver accepts more data
+     * @param isOver whether the receiver has disconnected, or the call has ended
      */
     public Backpressure(BooleanSupplier isReady, BooleanSupplier isOver) {
         this.isReady = isReady;

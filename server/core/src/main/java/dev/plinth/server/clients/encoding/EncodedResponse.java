@@ -38,7 +38,10 @@ public final class EncodedResponse implements EncodableMessage {
     private static final int BUFFER_BYTES = 4096;
     private static final int PACED_BUFFER_BYTES = 16 << 10;
 
-    /** Enough for what comes before shared bytes. */
+    /**
+     * The buffer for a message with a {@link #sharedEnd}. Only the few bytes before that array need
+     * to be buffered.
+     */
     private static final int HEAD_BUFFER_BYTES = 128;
 
     /** Largest size of the header's field: its tag and length, and four numbers with their tags. */
@@ -67,6 +70,7 @@ public final class EncodedResponse implements EncodableMessage {
         this.raftTerm = raftTerm;
         this.body = body;
         this.headerSize = hasHeader ? headerSize() : 0;
+        // The field consists of a tag of one byte, the length, and the header.
         int headerField =
                 hasHeader
                         ? 1 + CodedOutputStream.computeUInt32SizeNoTag(headerSize) + headerSize
@@ -76,15 +80,22 @@ public final class EncodedResponse implements EncodableMessage {
 
     public static EncodedResponse of(
             long clusterId, long memberId, long revision, long raftTerm, ResponseBody body) {
-        return new EncodedResponse(true, clusterId, memberId, revision, raftTerm, body);
+        return new EncodedResponse(
+                /* hasHeader= */ true, clusterId, memberId, revision, raftTerm, body);
     }
 
     /** Creates a response for one of the few methods without a header. */
     public static EncodedResponse withoutHeader(ResponseBody body) {
-        return new EncodedResponse(false, 0, 0, 0, 0, body);
+        return new EncodedResponse(
+                /* hasHeader= */ false,
+                /* clusterId= */ 0,
+                /* memberId= */ 0,
+                /* revision= */ 0,
+                /* raftTerm= */ 0,
+                body);
     }
 
-    /** A message that has its header already, or none. */
+    /** Wraps a complete message, to which no header is added. */
     public static EncodedResponse of(MessageLite message) {
         return withoutHeader(ResponseBody.of(message));
     }
@@ -111,6 +122,10 @@ public final class EncodedResponse implements EncodableMessage {
         out.flush();
     }
 
+    /**
+     * The array with the encoded events at the end of a watch response, which the transport can
+     * send without copying it; null if there is no such array.
+     */
     @Override
     public byte @Nullable [] sharedEnd() {
         return body instanceof WatchBody events ? events.sharedEnd() : null;
@@ -172,22 +187,26 @@ public final class EncodedResponse implements EncodableMessage {
             return copied;
         }
         byte[] bytes = new byte[size];
-        writeTo(CodedOutputStream.newInstance(bytes), () -> true);
+        writeTo(CodedOutputStream.newInstance(bytes), /* pace= */ () -> true);
         return bytes;
     }
 
     /**
-     * Decodes a response of a watch. All watchers of a key share the bytes of its events: a
-     * thousand observers of an election would otherwise each copy the leader's value.
+     * Decodes a response of a watch. The result refers to the bytes of the events, which all
+     * watchers of a key share, and does not copy them. Otherwise, a thousand observers of an
+     * election would each copy the leader's value.
      */
     public WatchResponse toWatchResponse() throws IOException {
         if (!(body instanceof WatchBody events)) {
             return WatchResponse.parseFrom(toByteArray());
         }
-        WatchBody none = WatchBody.of(events.watchId(), events.fragment(), List.of());
+        // Decode the header and the watch ID first, and then add each event without copying it.
+        WatchBody withoutEvents = WatchBody.of(events.watchId(), events.fragment(), List.of());
         WatchResponse.Builder response =
                 WatchResponse.newBuilder()
-                        .mergeFrom(of(clusterId, memberId, revision, raftTerm, none).toByteArray());
+                        .mergeFrom(
+                                of(clusterId, memberId, revision, raftTerm, withoutEvents)
+                                        .toByteArray());
         for (byte[] event : events.events()) {
             CodedInputStream in = UnsafeByteOperations.unsafeWrap(event).newCodedInput();
             in.enableAliasing(true);
@@ -200,6 +219,7 @@ public final class EncodedResponse implements EncodableMessage {
     public void writeTo(byte[] target, int offset) {
         int at = putHeader(target, offset);
         if (at == offset + size) {
+            // The body is empty.
             return;
         }
         CodedOutputStream out = CodedOutputStream.newInstance(target, at, offset + size - at);
@@ -214,7 +234,8 @@ public final class EncodedResponse implements EncodableMessage {
     /**
      * Writes the message as a part of a larger one.
      *
-     * @param direct see {@link DirectBody#writeTo(CodedOutputStream, WritableByteChannel)}
+     * @param direct the channel to which {@code out} writes, so that long parts of the body can
+     *     skip its buffer; null if it is not known
      */
     public void writeTo(CodedOutputStream out, @Nullable WritableByteChannel direct)
             throws IOException {
@@ -227,6 +248,7 @@ public final class EncodedResponse implements EncodableMessage {
         out.writeRawBytes(header, 0, putHeader(header, 0));
     }
 
+    /** Writes the header's field, if there is one, and returns the index after it. */
     private int putHeader(byte[] target, int offset) {
         if (!hasHeader) {
             return offset;

@@ -9,8 +9,12 @@ import io.grpc.Status;
 public final class ErrorMapping {
     private ErrorMapping() {}
 
-    /** The status for a rejected request, with the exception's text where that varies. */
+    /**
+     * The status for a rejected request. Most errors have a fixed text; the others take the
+     * exception's message.
+     */
     public static Status status(RefusedException refused) {
+        // The exception can ask for the code UNAVAILABLE in place of its error's usual code.
         if (refused.isUnavailable()) {
             return Status.UNAVAILABLE.withDescription(refused.error().text());
         }
@@ -27,7 +31,7 @@ public final class ErrorMapping {
                             .code()
                             .toStatus()
                             .withDescription("etcdserver: plinth: " + refused.getMessage());
-            // Keyspaces add their reason to etcd's text.
+            // In a keyspace, the message may be etcd's text with a reason added.
             case LEARNER_NOT_READY, TOO_MANY_OPERATIONS ->
                     EtcdError.isServerText(refused.getMessage())
                             ? refused.error().status().withDescription(refused.getMessage())
@@ -36,6 +40,7 @@ public final class ErrorMapping {
         };
     }
 
+    /** The description that {@link #status} gives to a rejected request. */
     public static String text(RefusedException refused) {
         String description = status(refused).getDescription();
         return description == null ? "" : description;

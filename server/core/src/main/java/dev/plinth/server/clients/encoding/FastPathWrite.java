@@ -14,17 +14,18 @@ import dev.plinth.server.state.apply.RequestValidator;
  * decoded, and without the checks of {@link RequestValidator}. These are a put without options, and
  * a transaction that compares single keys and then puts, deletes or gets one key in each branch.
  *
- * <p>So it must accept only requests that the validator would accept, and only in exactly the
- * encoding that protobuf writes. It refuses nothing: everything else is decoded, and gets its error
- * there.
+ * <p>Because the validator is skipped, this class must accept only requests that the validator
+ * would accept, and only in exactly the encoding that protobuf writes. It refuses nothing:
+ * everything else is decoded, and gets its error there.
  *
  * <p>The scan skips the expected fields in their order. It does not advance over a field that is
  * missing or oddly encoded. So a request has nothing unexpected if the scan reaches its end.
  */
 public final class FastPathWrite {
     /**
-     * The result for all other requests. Those of the fast path get a summary, packed into a number
-     * to save an object. The methods below read it.
+     * The result of {@link #put} and {@link #txn} for a request that cannot take the fast path. Any
+     * other result is a <i>summary</i> of the request, packed into a number to save an object.
+     * {@link #chargeBytes} and the methods named {@code has…} read it.
      */
     public static final long NEEDS_DECODING = -1;
 
@@ -42,12 +43,16 @@ public final class FastPathWrite {
     private static final long EMPTY_PUT_CHARGE =
             BackendQuota.charge(PutRequest.getDefaultInstance());
 
+    // The longest varints that the scan accepts for a field's length, and for a number.
     private static final int LENGTH_BYTES_MAX = 4;
     private static final int NUMBER_BYTES_MAX = 10;
 
     private FastPathWrite() {}
 
-    /** See {@link BackendQuota#charge}. */
+    /**
+     * The bytes that the write counts against the database's quota; see {@link
+     * BackendQuota#charge}.
+     */
     public static long chargeBytes(long summary) {
         return summary & CHARGE;
     }
@@ -61,63 +66,74 @@ public final class FastPathWrite {
         return (summary & LEASE) != 0;
     }
 
-    /** Whether the response may contain a pair. It never has more. */
+    /** Whether a branch gets a key. The response then contains at most one key-value pair. */
     public static boolean hasGet(long summary) {
         return (summary & GET) != 0;
     }
 
-    /** The summary of a {@code PutRequest}. */
+    /**
+     * Returns the summary of the encoded {@code PutRequest} from {@code start} to {@code end}, or
+     * {@link #NEEDS_DECODING}.
+     */
     public static long put(byte[] array, int start, int end) {
-        int keyEnd = skipFilled(array, start, end, PutRequest.KEY_FIELD_NUMBER);
-        int valueEnd = skipFilled(array, keyEnd, end, PutRequest.VALUE_FIELD_NUMBER);
+        int keyEnd = skipNonEmpty(array, start, end, PutRequest.KEY_FIELD_NUMBER);
+        int valueEnd = skipNonEmpty(array, keyEnd, end, PutRequest.VALUE_FIELD_NUMBER);
         int leaseEnd = skipNumber(array, valueEnd, end, PutRequest.LEASE_FIELD_NUMBER);
         boolean hasLease = leaseEnd > valueEnd;
-        // Protobuf leaves out a lease of 0, so a request that spells it out is encoded oddly.
+        // The key must be there, and nothing may follow the lease. Protobuf leaves out a lease of
+        // 0, so a request that spells it out is encoded oddly.
         if (keyEnd == start || leaseEnd != end || (hasLease && array[valueEnd + 1] == 0)) {
             return NEEDS_DECODING;
         }
-        int key = content(array, start);
-        if (!RequestValidator.acceptsAnyPutOf(array, key, keyEnd)) {
+        int keyStart = contentStart(array, start);
+        if (!RequestValidator.acceptsAnyPutOf(array, keyStart, keyEnd)) {
             return NEEDS_DECODING;
         }
-        int valueBytes = valueEnd == keyEnd ? 0 : valueEnd - content(array, keyEnd);
-        return PUT | (hasLease ? LEASE : 0) | (EMPTY_PUT_CHARGE + (keyEnd - key) + valueBytes);
+        int valueBytes = valueEnd == keyEnd ? 0 : valueEnd - contentStart(array, keyEnd);
+        return PUT | (hasLease ? LEASE : 0) | (EMPTY_PUT_CHARGE + (keyEnd - keyStart) + valueBytes);
     }
 
     /**
-     * The summary of a {@code TxnRequest}.
+     * Returns the summary of the encoded {@code TxnRequest} from {@code start} to {@code end}, or
+     * {@link #NEEDS_DECODING}.
      *
-     * @param operationsMax at most {@code --max-txn-ops}
+     * @param operationsMax the most compares that the fast path accepts; must not exceed {@code
+     *     --max-txn-ops}
      */
     public static long txn(byte[] array, int start, int end, int operationsMax) {
         int at = start;
         int compares = 0;
         for (int next;
-                (next = skipFilled(array, at, end, TxnRequest.COMPARE_FIELD_NUMBER)) > at;
+                (next = skipNonEmpty(array, at, end, TxnRequest.COMPARE_FIELD_NUMBER)) > at;
                 at = next) {
-            if (++compares > operationsMax || !isUsualCompare(array, content(array, at), next)) {
+            if (++compares > operationsMax
+                    || !isUsualCompare(array, contentStart(array, at), next)) {
                 return NEEDS_DECODING;
             }
         }
-        int successEnd = skipFilled(array, at, end, TxnRequest.SUCCESS_FIELD_NUMBER);
+        int successEnd = skipNonEmpty(array, at, end, TxnRequest.SUCCESS_FIELD_NUMBER);
+        // Each branch may have one operation, if the limit allows any, and nothing may follow.
         if (operationsMax < 1
-                || skipFilled(array, successEnd, end, TxnRequest.FAILURE_FIELD_NUMBER) != end) {
+                || skipNonEmpty(array, successEnd, end, TxnRequest.FAILURE_FIELD_NUMBER) != end) {
             return NEEDS_DECODING;
         }
         long success = branch(array, at, successEnd);
         long failure = branch(array, successEnd, end);
         // NEEDS_DECODING has all bits set, so the result equals it if either branch does.
         long both = success | failure;
+        // A transaction that neither puts nor deletes is a read, and is decoded too.
         if (both == NEEDS_DECODING || (both & (PUT | DELETE)) == 0) {
             return NEEDS_DECODING;
         }
+        // The summary has the flags of both branches, and the larger of their charges.
         return (both & ~CHARGE) | Math.max(chargeBytes(success), chargeBytes(failure));
     }
 
+    /** Whether an encoded compare is about a single key, and has nothing unexpected. */
     private static boolean isUsualCompare(byte[] array, int start, int end) {
         int at = skipEnum(array, start, end, Compare.RESULT_FIELD_NUMBER);
         at = skipEnum(array, at, end, Compare.TARGET_FIELD_NUMBER);
-        int keyEnd = skipFilled(array, at, end, Compare.KEY_FIELD_NUMBER);
+        int keyEnd = skipNonEmpty(array, at, end, Compare.KEY_FIELD_NUMBER);
         // At most one operand follows. It is encoded also if it is zero or empty.
         return keyEnd > at
                 && (skipNumber(array, keyEnd, end, Compare.MOD_REVISION_FIELD_NUMBER) == end
@@ -128,14 +144,17 @@ public final class FastPathWrite {
                         || skipBytes(array, keyEnd, end, Compare.VALUE_FIELD_NUMBER) == end);
     }
 
-    /** The summary of the field with the only operation of a branch, if it has one. */
+    /**
+     * Returns the summary of a branch, or {@link #NEEDS_DECODING}. The bytes are the field with the
+     * branch's only operation, or are empty if it has none.
+     */
     private static long branch(byte[] array, int start, int end) {
         if (start == end) {
             return 0;
         }
-        int at = content(array, start);
-        if (skipFilled(array, at, end, RequestOp.REQUEST_PUT_FIELD_NUMBER) == end) {
-            return put(array, content(array, at), end);
+        int at = contentStart(array, start);
+        if (skipNonEmpty(array, at, end, RequestOp.REQUEST_PUT_FIELD_NUMBER) == end) {
+            return put(array, contentStart(array, at), end);
         }
         if (hasOnlyKey(array, at, end, RequestOp.REQUEST_RANGE_FIELD_NUMBER)) {
             return GET;
@@ -150,11 +169,12 @@ public final class FastPathWrite {
      * deletion have their key in the same field.
      */
     private static boolean hasOnlyKey(byte[] array, int at, int end, int field) {
-        return skipFilled(array, at, end, field) == end
-                && skipFilled(array, content(array, at), end, RangeRequest.KEY_FIELD_NUMBER) == end;
+        return skipNonEmpty(array, at, end, field) == end
+                && skipNonEmpty(array, contentStart(array, at), end, RangeRequest.KEY_FIELD_NUMBER)
+                        == end;
     }
 
-    /** Skips an enum from 1 to 127. */
+    /** Skips an enum field whose value is from 1 to 127, and so takes one byte after the tag. */
     private static int skipEnum(byte[] array, int at, int end, int field) {
         return skipNumber(array, at, end, field) == at + 2 && array[at + 1] != 0 ? at + 2 : at;
     }
@@ -164,16 +184,18 @@ public final class FastPathWrite {
      * {@code at} if the field is not there in its usual encoding.
      */
     private static int skipNumber(byte[] array, int at, int end, int field) {
+        // The tag is one byte: the field's number, and three bits for the wire type, which is 0.
         if (at == end || array[at] != field << 3) {
             return at;
         }
         int next = varintEnd(array, at + 1, Math.min(end, at + 1 + NUMBER_BYTES_MAX));
+        // The tenth byte of a varint has room for only one of the 64 bits.
         boolean overflows = next == at + 1 + NUMBER_BYTES_MAX && array[next - 1] != 1;
         return next < 0 || overflows ? at : next;
     }
 
-    /** Skips bytes or a message, unless they are empty. */
-    private static int skipFilled(byte[] array, int at, int end, int field) {
+    /** Skips a field with bytes or a message, unless it is empty: only a tag and the length 0. */
+    private static int skipNonEmpty(byte[] array, int at, int end, int field) {
         int next = skipBytes(array, at, end, field);
         return next == at + 2 ? at : next;
     }
@@ -182,16 +204,20 @@ public final class FastPathWrite {
         if (at == end || array[at] != (field << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED)) {
             return at;
         }
-        int content = varintEnd(array, at + 1, Math.min(end, at + 1 + LENGTH_BYTES_MAX));
+        int contentStart = varintEnd(array, at + 1, Math.min(end, at + 1 + LENGTH_BYTES_MAX));
+        // Decode the length, whose last byte has the highest bits.
         int length = 0;
-        for (int i = content - 1; i > at; i--) {
+        for (int i = contentStart - 1; i > at; i--) {
             length = length << 7 | (array[i] & 0x7f);
         }
-        return content < 0 || length > end - content ? at : content + length;
+        return contentStart < 0 || length > end - contentStart ? at : contentStart + length;
     }
 
-    /** Where the content of a field begins that {@link #skipBytes} has skipped. */
-    private static int content(byte[] array, int at) {
+    /**
+     * The index after the tag and the length of the field at {@code at}, which {@link #skipBytes}
+     * must have accepted.
+     */
+    private static int contentStart(byte[] array, int at) {
         return varintEnd(array, at + 1, array.length);
     }
 

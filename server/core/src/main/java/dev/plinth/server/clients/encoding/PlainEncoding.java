@@ -9,12 +9,13 @@ import java.util.List;
 
 /**
  * Recognizes requests that every member decodes to the same message. Members in Go and in Java
- * treat some unusual bytes differently: fields of the wrong type, and two operations in the place
- * of one.
+ * treat some unusual bytes differently: fields of the wrong type, and a {@code RequestOp} that
+ * contains two operations.
  *
  * <p>Everything unusual makes a request longer than our own encoding of it, so we only compare the
- * sizes. The exception is a negative number in an enum. It may take five bytes, but we write ten,
- * which could hide something else.
+ * sizes. The exception is a negative number in an enum. A client may encode it in five bytes, while
+ * we write ten. Those five spare bytes could hide something unusual, so such a request never counts
+ * as plain.
  */
 public final class PlainEncoding {
     private PlainEncoding() {}
@@ -23,8 +24,8 @@ public final class PlainEncoding {
      * Whether a request had a plain encoding, which every member decodes alike. If not, it must be
      * encoded again before it enters the log.
      *
-     * @param message the message, without unknown fields
-     * @param length how many bytes there were
+     * @param message the decoded request, without unknown fields
+     * @param length the size of the request as the client has encoded it
      */
     public static boolean isUsedBy(MessageLite message, int length) {
         return message.getSerializedSize() == length

@@ -12,19 +12,22 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Removes the space before a unit from the values of prefix quotas, as in {@code bytes=64 Mi}. Each
- * member parses the value when it applies the entry, and release 0.4.0 would ignore such a quota.
- * So the space must not get into the log.
+ * Removes the space before a unit from the values of prefix quotas: {@code bytes=64 Mi} becomes
+ * {@code bytes=64Mi}. Each member parses the value when it applies the entry, and a member that
+ * runs Plinth 0.4.0 would ignore a quota with that space. So the space must not get into the log.
  *
  * <p>A request without such a value costs one look at the key of each put.
  */
 public final class QuotaNormalizer {
-    private static final ByteString QUOTA_SPACE = ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
+    /** A put of a key with this prefix sets a quota. */
+    private static final ByteString QUOTA_KEY_PREFIX =
+            ByteString.copyFromUtf8(NamespaceQuotas.SPACE);
+
     private static final Pattern GAP = Pattern.compile("(?<=\\d)[ \\t]++(?=[KMGT]i)");
 
     private QuotaNormalizer() {}
 
-    /** Returns the request without these spaces; null if it has none. */
+    /** Returns a copy of the request without these spaces; null if it needs no correction. */
     public static @Nullable Message corrected(Message request) {
         return switch (request) {
             case PutRequest put -> correctedPut(put);
@@ -34,7 +37,7 @@ public final class QuotaNormalizer {
     }
 
     private static @Nullable PutRequest correctedPut(PutRequest put) {
-        if (!put.getKey().startsWith(QUOTA_SPACE)) {
+        if (!put.getKey().startsWith(QUOTA_KEY_PREFIX)) {
             return null;
         }
         String value = GAP.matcher(put.getValue().toString(ISO_8859_1)).replaceAll("");

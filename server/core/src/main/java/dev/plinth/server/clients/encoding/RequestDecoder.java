@@ -14,8 +14,9 @@ import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 
 /**
- * Decodes the requests of a method, without their unknown fields. A known field of the wrong type
- * also counts as unknown, and etcd members cannot read a log entry with one.
+ * Decodes the requests of a method, and discards their unknown fields. A known field of the wrong
+ * type also counts as unknown. It must not get into the log, because etcd members cannot read an
+ * entry with such a field.
  */
 public final class RequestDecoder<Q> {
     private final Parser<Q> parser;
@@ -38,14 +39,16 @@ public final class RequestDecoder<Q> {
      * @throws StatusRuntimeException if it is malformed
      */
     public Q decode(byte[] array, int offset, int length) {
-        // The decoder ignores aliasing for a plain array, because that might change.
+        // Protobuf copies bytes out of a plain array even with aliasing, because the array might
+        // change. So wrap it in a ByteString.
         CodedInputStream in =
                 UnsafeByteOperations.unsafeWrap(array, offset, length).newCodedInput();
         in.enableAliasing(true);
         in.setRecursionLimit(RequestValidator.NESTED_MESSAGES_MAX);
         try {
             Q message = parser.parseFrom(in);
-            // The parser also stops at the end of a group that never began.
+            // The parser also stops at a stray end-group tag. This throws unless it has reached the
+            // end of the input.
             in.checkLastTagWas(0);
             return message;
         } catch (IOException e) {

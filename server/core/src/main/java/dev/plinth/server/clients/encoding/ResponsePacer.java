@@ -14,8 +14,9 @@ public interface ResponsePacer {
     boolean awaitRoom() throws InterruptedException;
 
     /**
-     * Waits until it is this response's turn to read so many bytes. Returns an action that ends
-     * this turn, which the caller must run after the read.
+     * Waits until the scheduler gives this response a turn to read {@code bytes} from the store.
+     * Returns an action that ends this turn, which the caller must run after the read. The default
+     * does not wait.
      */
     default Runnable awaitTurn(long bytes) throws InterruptedException {
         return () -> {};
@@ -26,7 +27,10 @@ public interface ResponsePacer {
         /** Writes the body to a client of the gateway, at that client's speed. */
         void writeTo(CodedOutputStream out, ResponsePacer receiver) throws IOException;
 
-        /** Releases its revisions, even if nothing was written. */
+        /**
+         * Releases the revisions that the body keeps from being compacted. Call this even if
+         * nothing was written.
+         */
         @Override
         void close();
     }

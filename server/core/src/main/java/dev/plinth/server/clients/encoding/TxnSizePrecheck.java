@@ -21,7 +21,10 @@ public final class TxnSizePrecheck {
     /** Smaller requests are not checked here, because their objects need little memory. */
     static final int SMALL_BYTES = 64 << 10;
 
-    /** The parser rejects requests that are nested deeper. */
+    /**
+     * Deeper transactions are not checked, because the parser rejects them. Each level of
+     * transactions takes two levels of messages.
+     */
     private static final int DEPTH_MAX = RequestValidator.NESTED_MESSAGES_MAX / 2;
 
     private final int operationsMax;
@@ -33,9 +36,11 @@ public final class TxnSizePrecheck {
         this.operationsMax = operationsMax;
     }
 
+    /** Throws if an encoded {@code TxnRequest} is long and has too many operations. */
     public void check(byte[] array, int offset, int length) throws RefusedException {
         try {
-            if (length > SMALL_BYTES && exceeds(array, offset, length, operationsMax, 0)) {
+            if (length > SMALL_BYTES
+                    && exceeds(array, offset, length, operationsMax, /* depth= */ 0)) {
                 throw RefusedException.of(EtcdError.TOO_MANY_OPERATIONS);
             }
         } catch (IOException e) {
@@ -44,8 +49,9 @@ public final class TxnSizePrecheck {
     }
 
     /**
-     * Whether one of the three lists of this transaction, or of a nested one, is too long. A nested
-     * transaction may use what the outer lists leave of the limit.
+     * Whether the compares or a branch of an encoded transaction, or of a nested one, have more
+     * than {@code allowed} elements. A nested transaction may use what the outer lists leave of the
+     * limit.
      */
     private static boolean exceeds(byte[] array, int offset, int length, int allowed, int depth)
             throws IOException {
@@ -66,6 +72,7 @@ public final class TxnSizePrecheck {
         if (left < 0) {
             return true;
         }
+        // A second pass looks for nested transactions in the branches.
         in = CodedInputStream.newInstance(array, offset, length);
         for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
             int field = WireFormat.getTagFieldNumber(tag);
@@ -86,6 +93,7 @@ public final class TxnSizePrecheck {
         return false;
     }
 
+    /** Whether an encoded {@code RequestOp} is a transaction that {@link #exceeds} the limit. */
     private static boolean operationExceeds(
             byte[] array, int offset, int length, int allowed, int depth) throws IOException {
         CodedInputStream in = CodedInputStream.newInstance(array, offset, length);

@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  * @param watchId the watcher
  * @param fragment whether the next response continues this one
  * @param events encoded {@code mvccpb.Event}s
- * @param joined the same events with their tags and lengths, if someone has that already
+ * @param joined all of these events in one array, each with its tag and length as a field of the
+ *     response; null if no such array exists
  * @param size encoded size
  */
 @SuppressWarnings("ArrayRecordComponent") // shared bytes, and bodies are never compared
@@ -29,20 +30,23 @@ public record WatchBody(
         for (byte[] event : events) {
             size += fieldSize(event.length);
         }
-        return new WatchBody(watchId, fragment, events, null, Math.toIntExact(size));
+        return new WatchBody(watchId, fragment, events, /* joined= */ null, Math.toIntExact(size));
     }
 
-    /** The body with all of the events, without previous pairs. */
+    /** Creates a body with all of the events, without their previous key-value pairs. */
     public static WatchBody of(long watchId, WatchEvents events) {
         byte[] joined = events.joined();
         if (joined == null) {
-            return of(watchId, false, events.encoded());
+            return of(watchId, /* fragment= */ false, events.encoded());
         }
-        int size = prefixSize(watchId, false) + joined.length;
-        return new WatchBody(watchId, false, events.encoded(), joined, size);
+        int size = prefixSize(watchId, /* fragment= */ false) + joined.length;
+        return new WatchBody(watchId, /* fragment= */ false, events.encoded(), joined, size);
     }
 
-    /** The array that is all of the events, if there is one. Other watchers share it. */
+    /**
+     * The one array with which the body ends, and which other watchers share: {@code joined}, or
+     * the only event. Null if the events are in several arrays.
+     */
     byte @Nullable [] sharedEnd() {
         return joined == null && events.size() == 1 ? events.getFirst() : joined;
     }
@@ -52,6 +56,7 @@ public record WatchBody(
         return 1 + CodedOutputStream.computeUInt32SizeNoTag(eventBytes) + eventBytes;
     }
 
+    /** The size of the fields before the events. */
     private static int prefixSize(long watchId, boolean fragment) {
         return (watchId == 0
                         ? 0

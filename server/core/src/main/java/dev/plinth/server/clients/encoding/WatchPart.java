@@ -12,11 +12,13 @@ import java.util.List;
  *
  * @param from index of the first event
  * @param to index after the last one
- * @param bytes their size in the response; a compaction may still make it smaller
+ * @param bytes the events' size in the response; it gets smaller if a compaction removes previous
+ *     pairs before they are read
  */
 public record WatchPart(int from, int to, long bytes) {
     /**
-     * The longest part below {@code bytesMax}. If there is none, the shortest possible one.
+     * Returns the longest part that begins at {@code from} and is smaller than {@code bytesMax}. If
+     * no part is that small, returns the shortest possible one.
      *
      * @param fragments whether a part may end within a revision
      */
@@ -28,6 +30,7 @@ public record WatchPart(int from, int to, long bytes) {
             long revision = events.get(to).modRevision();
             int next = to;
             long nextBytes = bytes;
+            // Add the events up to the next place where a part may end.
             do {
                 nextBytes += WatchBody.fieldSize(events.get(next++).sizeWithPrevious(pairs));
                 if (to > from && nextBytes >= bytesMax) {
@@ -43,14 +46,17 @@ public record WatchPart(int from, int to, long bytes) {
     }
 
     /**
-     * The memory that sending this part takes. Several events count twice, because they are copied
-     * once more, into the connection's buffers.
+     * The memory that sending this part takes. A part with several events counts twice, because
+     * they are copied once more, into the connection's buffers.
      */
     public long memoryBytes() {
         return to - from == 1 ? bytes : 2 * bytes;
     }
 
-    /** Whether protobuf can express a response of this size. */
+    /**
+     * Whether the response stays within protobuf's limit of 2 GiB, with room for its header and its
+     * other fields.
+     */
     public boolean fitsMessage() {
         return bytes < Integer.MAX_VALUE - 2 * EncodedResponse.HEADER_BYTES_MAX;
     }

@@ -1,6 +1,6 @@
 /**
- * Requests, responses and errors in the form in which they travel. A write keeps its bytes for the
- * log entry, and a response is copied from the store.
+ * Decodes requests, and encodes responses and errors. A write keeps its bytes for the log entry,
+ * and a response is copied straight from the store.
  */
 @NullMarked
 package dev.plinth.server.clients.encoding;

@@ -13,15 +13,21 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The interface through which the services of one store, the main one or a keyspace, use the
- * process's fair scheduler and rate limits ({@link Fairness}). Any thread. A method whose name ends
- * in {@code OrWait} returns true if the call may go on now. Otherwise, it has refused the call, or
- * resumes it later. The defaults let everything pass.
+ * process's fair scheduler and rate limits ({@link Fairness}). The scheduler gives each call a
+ * <i>turn</i>, which is the permission to run, so that each <i>flow</i> gets a fair share. A flow
+ * is a keyspace, a user or a connection.
+ *
+ * <p>Any thread. A method whose name ends in {@code OrWait} returns true if the call may go on now.
+ * Otherwise, it has refused the call, or resumes it later. The defaults let everything pass.
  */
 public interface CallScheduler extends UnaryScheduler, AutoCloseable {
     /** For services that are not scheduled. */
     CallScheduler NONE = new CallScheduler() {};
 
-    /** The scheduler, in which further keyspaces open their shares. */
+    /**
+     * The process's {@link Fairness}, from which further keyspaces get their own {@code
+     * CallScheduler}. The default throws, because there is none.
+     */
     default Fairness fairness() {
         throw new IllegalStateException("these services have no scheduler");
     }
@@ -33,26 +39,29 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
 
     /**
      * The flow of a call's connection and user; null if calls are not scheduled. It may check a
-     * token, so do not ask within a turn of the raft or apply loop.
+     * token, so do not call it from the raft loop or the apply loop.
      */
     default @Nullable Flow flowOf(Call call) {
         return null;
     }
 
     /**
-     * Counts a short call, which the event loop serves itself. Only the call that fills its
-     * connection's batch has to take a turn; see {@link ShortCallBatch}.
+     * Counts a short call, which the event loop serves itself. The short calls of a connection
+     * share a turn, which only the last call of each batch has to take; see {@link ShortCallBatch}.
      */
     default boolean admitShortOrWait(Permit permit, Flow flow, long cost, boolean isExempt) {
         return true;
     }
 
-    /** Counts a short request on a stream in the same way, after looking up its flow. */
+    /**
+     * Looks up the flow of a short request on a stream, and counts the request like a short call.
+     */
     default boolean admitShortOrWait(Permit permit, long cost, boolean isExempt) {
         Flow flow = flowOf(permit.call());
         return flow == null || admitShortOrWait(permit, flow, cost, isExempt);
     }
 
+    /** Whether any rate limits apply to this store. */
     default boolean hasLimits() {
         return false;
     }
@@ -61,6 +70,7 @@ public interface CallScheduler extends UnaryScheduler, AutoCloseable {
      * Counts a request against its rate limits. A unary call's response counts too.
      *
      * @param request is decoded only if a limit needs its keys
+     * @param bytes the size of the request
      * @param bytesHeldMax how much memory the keyspace's delayed requests may take together
      */
     default boolean passLimitsOrWait(

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs the sending task of one watch stream on the delivery pool, once the scheduler gives the
  * stream a turn. It handles one task at a time. The task must not wait for its client, and must
- * {@link #endTurn} before the next one is added.
+ * call {@link #endTurn} before {@link #execute} gets the next task.
  */
 public final class DeliveryJob extends Job {
     private final Executor pool;
@@ -29,11 +29,12 @@ public final class DeliveryJob extends Job {
     /**
      * Runs a task on the pool when it is the stream's turn. Quick enough for the apply loop.
      *
-     * @param bytes of the events that it will send; without any, it needs no turn
+     * @param bytes the size of the events that the task will send; with 0, it needs no turn
      */
     public void execute(Runnable sending, long bytes) {
         task = sending;
         if (flow != null && bytes > 0) {
+            // The scheduler removes the flows of idle users, and a stream may be idle for long.
             flow = flow.renewed();
             long cost = Costs.SHORT_CALL + Costs.ofSent(bytes);
             if (requestTurn(flow, Resource.DELIVERIES, cost, /* isExempt= */ false)
@@ -56,6 +57,7 @@ public final class DeliveryJob extends Job {
 
     @Override
     protected void dropped(boolean isTimeout) {
+        // The stream got no turn. Run the task anyway, so that its events are not held up for ever.
         started();
     }
 }

@@ -27,8 +27,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@link CallScheduler} of one store. It finds the flow of each call, applies the store's rate
- * limits, and asks the process's scheduler in {@link Fairness} for turns.
+ * The {@link CallScheduler} of one store. It finds the flow of each call, which is the group of
+ * calls with which it gets a fair share. It also applies the store's rate limits, and asks the
+ * process's scheduler in {@link Fairness} for turns.
  */
 final class FairCallScheduler implements CallScheduler {
     /** A call that would have to wait longer for its rate limit is refused. */
@@ -40,9 +41,11 @@ final class FairCallScheduler implements CallScheduler {
     private final RateLimiter limiter;
     private final AuthStore auth;
     private final RequestKeys keys;
+
+    /** Whether calls are scheduled. The rate limits apply either way. */
     private final boolean isOn;
 
-    /** What the requests that wait for a rate limit hold of the memory budget. */
+    /** The bytes of the memory budget that are held by requests that wait for a rate limit. */
     private final AtomicLong delayedBytes = new AtomicLong();
 
     FairCallScheduler(
@@ -83,7 +86,8 @@ final class FairCallScheduler implements CallScheduler {
         }
         String user = token == null ? "" : Callers.userOf(auth, call);
         Origin origin = client.origin();
-        // All connections of a Unix socket have the same origin.
+        // All connections of a Unix socket have the same origin. So their cache objects, of which
+        // each connection has its own, tell them apart.
         boolean isUnix = origin.port() == 0 && client.address() != null;
         Flow flow =
                 keyspace.connection(
@@ -102,7 +106,7 @@ final class FairCallScheduler implements CallScheduler {
         return counted(permit.takeTurnOrWait(flow, resource, cost, /* isExempt= */ false));
     }
 
-    /** Counts a call that may not go on at once in the metrics, and returns its argument. */
+    /** Counts a queued call in the metrics if {@code passes} is false. Returns {@code passes}. */
     private boolean counted(boolean passes) {
         if (!passes) {
             fairness.queued.increment();
@@ -112,8 +116,10 @@ final class FairCallScheduler implements CallScheduler {
 
     @Override
     public boolean admitShortOrWait(Permit permit, Flow flow, long cost, boolean isExempt) {
-        long due = flow.addShortCall(cost);
-        return due == 0 || counted(new ShortCallBatch(permit).startOrWait(flow, due, isExempt));
+        // This is 0 until the connection's batch of short calls is full, and then the batch's cost.
+        long batchCost = flow.addShortCall(cost);
+        return batchCost == 0
+                || counted(new ShortCallBatch(permit).startOrWait(flow, batchCost, isExempt));
     }
 
     @Override
@@ -122,8 +128,13 @@ final class FairCallScheduler implements CallScheduler {
         SchedulingClass kind = SchedulingClass.of(call.call().method());
         if (kind.isLimited && hasLimits() && !permit.hasPassedLimits()) {
             // These requests are short, and have no keys.
-            List<BucketKey> bucketKeys = limiter.bucketKeys(find(call.call()).user(), _ -> false);
-            if (!passOrWait(permit, bucketKeys, call.reader().length(), Long.MAX_VALUE)) {
+            List<BucketKey> bucketKeys =
+                    limiter.bucketKeys(find(call.call()).user(), /* hasKeyBelow= */ _ -> false);
+            if (!passOrWait(
+                    permit,
+                    bucketKeys,
+                    call.reader().length(),
+                    /* bytesHeldMax= */ Long.MAX_VALUE)) {
                 return false;
             }
         }
@@ -141,7 +152,9 @@ final class FairCallScheduler implements CallScheduler {
     @Override
     public Runnable awaitPiece(Call call, long bytes) throws InterruptedException {
         Flow flow = flowOf(call);
-        return flow == null ? () -> {} : new PieceJob().await(flow, Costs.ofRead(bytes, 0));
+        return flow == null
+                ? () -> {}
+                : new PieceJob().await(flow, Costs.ofRead(bytes, /* nanos= */ 0));
     }
 
     @Override
@@ -155,6 +168,10 @@ final class FairCallScheduler implements CallScheduler {
         return passOrWait(permit, bucketKeys(permit.call(), request, bytes), bytes, bytesHeldMax);
     }
 
+    /**
+     * The buckets of the rate limits that apply to a request. Health checks and compactions have
+     * none.
+     */
     private List<BucketKey> bucketKeys(Call call, Supplier<? extends Message> request, int bytes) {
         if (bytes <= RequestKeys.EXEMPT_BYTES_MAX && RequestKeys.isExempt(request.get())) {
             return List.of();
@@ -163,11 +180,16 @@ final class FairCallScheduler implements CallScheduler {
                 find(call).user(), prefix -> keys.mayUseKeyBelow(call, request.get(), prefix));
     }
 
+    /**
+     * Counts a request against these rate limits. Returns true if it may go on now. Otherwise, the
+     * call is refused, or resumed after a delay.
+     */
     private boolean passOrWait(
             Permit permit, List<BucketKey> bucketKeys, int bytes, long bytesHeldMax) {
         if (bucketKeys.isEmpty()) {
             return true;
         }
+        // Small requests take nothing from the memory budget, so any number of them may wait.
         long held = bytes > ArrivingRequest.SMALL_BYTES ? bytes : 0;
         boolean mayWait = held == 0 || delayedBytes.get() < bytesHeldMax;
         long nanos = admit(bucketKeys, bytes, mayWait ? permit.call().nanosLeft() : 0);
@@ -182,6 +204,10 @@ final class FairCallScheduler implements CallScheduler {
         return nanos == 0;
     }
 
+    /**
+     * Counts a request against these rate limits. Returns how many nanoseconds it must wait, or
+     * {@link RateLimiter#REFUSED} if that would be too long.
+     */
     private long admit(List<BucketKey> bucketKeys, long bytes, long nanosLeft) {
         long nanos = limiter.admit(bucketKeys, bytes, Math.min(DELAY_NANOS_MAX, nanosLeft));
         if (nanos != 0) {
@@ -195,13 +221,14 @@ final class FairCallScheduler implements CallScheduler {
         String user = find(permit.call()).user();
         permit.giveUpTurn();
         permit.suspend();
+        // The timer keeps the call in memory even if it is cancelled, so it must stay charged.
         permit.pin();
         delayedBytes.addAndGet(heldBytes);
-        fairness.countDelay(name, user, 1);
+        fairness.countDelay(name, user, /* change= */ 1);
         Runnable end =
                 () -> {
                     delayedBytes.addAndGet(-heldBytes);
-                    fairness.countDelay(name, user, -1);
+                    fairness.countDelay(name, user, /* change= */ -1);
                     permit.resumeLater();
                     permit.unpin();
                 };
@@ -227,11 +254,11 @@ final class FairCallScheduler implements CallScheduler {
             throw RefusedException.of(EtcdError.TOO_MANY_REQUESTS);
         }
         String user = find(call).user();
-        fairness.countDelay(name, user, 1);
+        fairness.countDelay(name, user, /* change= */ 1);
         try {
             TimeUnit.NANOSECONDS.sleep(nanos);
         } finally {
-            fairness.countDelay(name, user, -1);
+            fairness.countDelay(name, user, /* change= */ -1);
         }
         return sent -> limiter.sent(bucketKeys, sent);
     }

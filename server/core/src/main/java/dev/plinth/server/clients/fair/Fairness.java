@@ -27,21 +27,22 @@ import java.util.function.DoubleSupplier;
  * gets its {@link CallScheduler} from {@link #open}. Any thread.
  */
 public final class Fairness {
-    /** The name of the cluster's ordinary store. */
+    /** The name of the main store, as opposed to a keyspace. */
     public static final String MAIN = "main";
 
-    /** How many users the metric names. */
+    /** The most users that get a series of their own in the metric of waiting calls. */
     static final int NAMED_MAX = 10;
 
     private static final int NAME_CHARS_MAX = 128;
 
     /**
-     * What the flags and the machine decide.
+     * The settings of the scheduler, which come from the flags and the machine.
      *
      * @param isOn whether calls are scheduled; the rate limits hold either way
      * @param threads how many threads read for clients
      * @param patienceNanos how long a write may wait for its turn
-     * @param machineLoad the busy part of the processors since the last call; negative if unknown
+     * @param machineLoad the fraction of time that the processors were busy since it was last
+     *     asked; negative if unknown
      */
     public record Settings(
             boolean isOn,
@@ -61,7 +62,10 @@ public final class Fairness {
     /** The calls that wait for a rate limit, by keyspace and user. */
     private final Map<List<String>, Integer> delays = new ConcurrentHashMap<>();
 
-    /** Registers the metrics, and uses the timer once a second until that stops. */
+    /**
+     * Registers the metrics, and starts a task that runs once a second until the timer is shut
+     * down.
+     */
     public Fairness(
             Settings settings, ScheduledExecutorService timer, Clock clock, Metrics metrics) {
         this.settings = settings;
@@ -103,6 +107,7 @@ public final class Fairness {
     /** Adds a store to the scheduler. It has its share until the result is closed. */
     public CallScheduler open(String name, MemberState state, Measurements measurements) {
         RemoteWriteCounter others = measurements.recorder().othersWrites();
+        // The counter recognizes this member's own requests by an ID of one of them.
         others.countBeside(state.member().nextRequestId());
         return new FairCallScheduler(
                 this,
@@ -117,15 +122,22 @@ public final class Fairness {
         return scheduler.load();
     }
 
+    /**
+     * Adds {@code change}, which is 1 or -1, to the number of a user's calls that wait for a rate
+     * limit.
+     */
     void countDelay(String keyspace, String user, int change) {
         delays.merge(List.of(keyspace, user), change, (a, b) -> a + b == 0 ? null : a + b);
     }
 
+    /** The series of the metric of waiting calls, by keyspace and user. */
     private Map<List<String>, Double> waiting() {
         Map<List<String>, Integer> all = new HashMap<>(scheduler.waiting());
         delays.forEach((names, calls) -> all.merge(names, calls, Integer::sum));
         List<String> others = List.of("", "");
         Map<List<String>, Double> series = new LinkedHashMap<>(Map.of(others, 0.0));
+        // The series for all others is in the map from the start, so the map takes NAMED_MAX + 1
+        // entries.
         all.entrySet().stream()
                 .sorted(Map.Entry.<List<String>, Integer>comparingByValue().reversed())
                 .forEachOrdered(entry ->
@@ -136,6 +148,9 @@ public final class Fairness {
         return series;
     }
 
+    /**
+     * Turns a keyspace and a user into labels. The user's name is shortened and made safe to print.
+     */
     private static List<String> labels(List<String> names) {
         String user = names.getLast();
         String cut = user.substring(0, Math.min(user.length(), NAME_CHARS_MAX));

@@ -6,13 +6,14 @@ import dev.plinth.server.fair.Resource;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * The job for one part of a long response. No job runs between the parts, where the client sets the
- * pace. A response that has begun is never refused.
+ * Takes a turn in the scheduler for reading one piece of a long response. Between the pieces, the
+ * response waits for its client, and holds no turn. A response that has begun is never refused: if
+ * the scheduler refuses or drops this job, the piece is read without a turn.
  */
 final class PieceJob extends Job {
     private final CountDownLatch turn = new CountDownLatch(1);
 
-    /** Blocks until it is this part's turn. Returns an action that ends the turn. */
+    /** Blocks until it is this piece's turn. Returns an action that ends the turn. */
     Runnable await(Flow flow, long cost) throws InterruptedException {
         if (requestTurn(flow, Resource.READS, cost, /* isExempt= */ false) == Outcome.QUEUED) {
             try {

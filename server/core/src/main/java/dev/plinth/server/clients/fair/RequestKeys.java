@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Looks at the keys of a request to decide which rate limits apply to it. Health checks and
  * compactions are exempt, and a limit for a prefix concerns the requests with a key below that
- * prefix. A range counts with its first key.
+ * prefix. For a range, only its first key is compared with the prefix.
  */
 public final class RequestKeys {
     static final int EXEMPT_BYTES_MAX = ExemptRequests.BYTES_MAX;
@@ -42,7 +42,7 @@ public final class RequestKeys {
      */
     private static final ByteString HEALTH = ByteString.copyFromUtf8("health");
 
-    private static final ByteString BELOW_HEALTH = ByteString.copyFromUtf8("/health");
+    private static final ByteString HEALTH_SUFFIX = ByteString.copyFromUtf8("/health");
 
     /** The key through which Kubernetes' API servers agree on a compaction. */
     private static final ByteString COMPACTION = ByteString.copyFromUtf8("compact_rev_key");
@@ -69,8 +69,9 @@ public final class RequestKeys {
     public static boolean isExempt(Message request) {
         if (request instanceof RangeRequest get) {
             return get.getRangeEnd().isEmpty()
-                    && (get.getKey().equals(HEALTH) || get.getKey().endsWith(BELOW_HEALTH));
+                    && (get.getKey().equals(HEALTH) || get.getKey().endsWith(HEALTH_SUFFIX));
         }
+        // A transaction is exempt if it uses the compaction key, and no other key or range.
         return request instanceof TxnRequest
                 && hasKey(request, (key, _) -> key.equals(COMPACTION))
                 && !hasKey(request, (key, end) -> !key.equals(COMPACTION) || !end.isEmpty());
@@ -123,6 +124,7 @@ public final class RequestKeys {
         return certified == null ? Caller.NOBODY : auth.certified(certified);
     }
 
+    /** Throws if the caller lacks a permission for the request. */
     private void check(Message request, Caller caller) throws RefusedException {
         switch (request) {
             case RangeRequest range -> rights.check(range, caller);

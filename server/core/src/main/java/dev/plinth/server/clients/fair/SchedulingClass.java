@@ -11,19 +11,28 @@ import io.grpc.MethodDescriptor;
 enum SchedulingClass {
     LEASE_CHANGE(Resource.WRITES, Costs.CALL, /* isLimited= */ true, /* isExempt= */ false),
 
-    /** A list of keys or leases also takes a turn among the reads, once its size is known. */
+    /**
+     * Queries about leases. One that lists keys or leases also takes a turn among the reads, once
+     * the list's size is known.
+     */
     LEASE_QUERY(Resource.SOCKETS, Costs.CALL, /* isLimited= */ true, /* isExempt= */ false),
 
-    /** Compactions, and alarms, which health checks list. */
+    /** Compactions and alarms. Alarms are exempt because health checks list them. */
     MAINTENANCE(Resource.WRITES, Costs.CALL, /* isLimited= */ false, /* isExempt= */ true),
 
-    /** Even the questions about users and roles go through the log. */
+    /**
+     * The management of users and roles. It counts as writes, because even its queries go through
+     * the log.
+     */
     ADMINISTRATION(Resource.WRITES, Costs.CALL, /* isLimited= */ false, /* isExempt= */ false),
     PASSWORD(Resource.PASSWORDS, Costs.UNKNOWN, /* isLimited= */ false, /* isExempt= */ false),
     COMPUTATION(
             Resource.COMPUTATIONS, Costs.UNKNOWN, /* isLimited= */ false, /* isExempt= */ false),
 
-    /** The status, the members, and what an operator uses to find a flood. */
+    /**
+     * All other methods, such as the status, the list of members, and those with which an operator
+     * finds the cause of an overload.
+     */
     OTHER(Resource.SOCKETS, Costs.CALL, /* isLimited= */ false, /* isExempt= */ true);
 
     final Resource resource;
@@ -32,7 +41,10 @@ enum SchedulingClass {
     /** Whether the rate limits of {@code --client-limits} apply. */
     final boolean isLimited;
 
-    /** Whether the calls skip the scheduler's queue, which a few of each user may do at a time. */
+    /**
+     * Whether the calls skip the scheduler's queue, which only a few calls of each user may do at a
+     * time.
+     */
     final boolean isExempt;
 
     SchedulingClass(Resource resource, long cost, boolean isLimited, boolean isExempt) {

@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
  * that backlog.
  */
 final class ShortCallBatch extends Job implements Runnable {
+    /** The permit of the call that has filled the batch. */
     private final Permit permit;
 
     ShortCallBatch(Permit permit) {
@@ -28,6 +29,8 @@ final class ShortCallBatch extends Job implements Runnable {
      * it.
      */
     boolean startOrWait(Flow flow, long cost, boolean isExempt) {
+        // The scheduler's queue may keep the call in memory after it has ended, so it must stay
+        // charged.
         permit.pin();
         Outcome outcome = requestTurn(flow, Resource.SOCKETS, cost, isExempt);
         if (outcome != Outcome.QUEUED) {
@@ -55,6 +58,7 @@ final class ShortCallBatch extends Job implements Runnable {
         endTurn(/* isMeasured= */ false);
     }
 
+    /** Ends the turn. The event loop runs this after it has served its sockets. */
     @Override
     public void run() {
         endTurn(/* isMeasured= */ true);
@@ -69,6 +73,7 @@ final class ShortCallBatch extends Job implements Runnable {
 
     @Override
     protected void dropped(boolean isTimeout) {
+        // As after a refusal, the call goes on without a turn.
         permit.resumeLater();
         permit.unpin();
     }

@@ -3,7 +3,6 @@ package dev.plinth.server.clients.gateway;
 import dev.plinth.server.clients.budget.ArrivingRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 import dev.plinth.server.clients.encoding.ErrorMapping;
-import dev.plinth.server.clients.http.HttpResponder;
 import dev.plinth.server.clients.json.JsonSplitter;
 import dev.plinth.server.state.result.RefusedException;
 import io.grpc.Status;
@@ -16,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Charges the body of one HTTP request of the JSON gateway to the {@link MemoryBudget}. A body with
  * a single request is treated like a request over gRPC: after its first bytes, it waits for its
- * turn and then for its memory. In a stream of requests, only the document that is still arriving
- * is charged, and it never waits. Belongs to the connection's event loop.
+ * turn in the scheduler and then for its memory. In a stream of requests, only the document that is
+ * still arriving is charged, and it never waits. Belongs to the connection's event loop.
  */
 final class BodyMemory {
     /** A body is charged twice: for its text, and for the decoded request beside it. */
@@ -25,35 +24,49 @@ final class BodyMemory {
 
     /**
      * A body without a declared length is not charged up to this size. Beyond that, it is charged
-     * like the longest allowed body, but at most an eighth of the budget.
+     * like the longest allowed body, but with at most an eighth of the budget.
      */
     private static final int UNDECLARED_BYTES_FREE = 16 << 10;
 
-    /** The length with which such a body takes its turn. */
+    /** The length that the scheduler assumes for a body without a declared length. */
     private static final int UNDECLARED_TURN_BYTES = 256 << 10;
 
     private final MemoryBudget memory;
     private final Executor loop;
+
+    /** The body is not charged until more than this has arrived. */
     private final long freeBytes;
+
+    /** The memory to reserve for a body with a single request. */
     private final int chargeBytes;
+
+    /** The length with which the body asks for its turn. */
     private final int turnBytes;
+
+    /** Whether {@link #begin} has run. */
     private boolean hasBegun;
+
+    // The charges for a single request, for a stream's incomplete document, and for a web socket's
+    // incomplete frame.
     private @Nullable ArrivingRequest request;
     private @Nullable ArrivingRequest unfinished;
     private @Nullable ArrivingRequest frame;
+
     private volatile long receivedBytes;
     private boolean isWaiting;
     private volatile boolean isRefused;
 
     /**
      * @param declaredBytes the length of the body according to its headers; -1 if they do not tell
-     * @param documentBytesMax more is never kept
+     * @param documentBytesMax the size of the longest allowed JSON document; a longer body is not
+     *     kept, and so not charged in full
      */
     BodyMemory(MemoryBudget memory, Executor loop, long declaredBytes, int documentBytesMax) {
         this.memory = memory;
         this.loop = loop;
         long bytes = declaredBytes < 0 ? documentBytesMax : declaredBytes;
-        // A limit that is only an assumption must not get the request refused.
+        // Without a declared length, the charge is only a guess. Keep it well below the budget, so
+        // that it cannot get the request refused.
         long bytesMax = declaredBytes < 0 ? memory.limitBytes() / 8 : Integer.MAX_VALUE;
         this.chargeBytes =
                 (int)
@@ -74,7 +87,10 @@ final class BodyMemory {
      * loop.
      */
     interface Owner {
-        /** Returns false if it has been refused or waits. {@code next} runs after a wait. */
+        /**
+         * Asks for the call's turn before its body is read. Returns false if the call has been
+         * refused or waits. {@code next} runs after a wait.
+         */
         boolean takeEarlyTurnOrWait(int bytes, Runnable next);
 
         void giveUpTurn();
@@ -89,9 +105,11 @@ final class BodyMemory {
     }
 
     /**
-     * Counts a part of the body.
+     * Counts a part of a body with a single request. Once the body is long enough to be charged,
+     * this asks for its turn and its memory.
      *
-     * @param connectionBytes see {@link HttpResponder#connectionBytes}
+     * @param connectionBytes counts the bytes of all requests on the connection; null if the
+     *     connection has one request at a time
      */
     @SuppressWarnings("NonAtomicVolatileUpdate") // one writer
     void received(int bytes, @Nullable LongSupplier connectionBytes, Owner owner) {
@@ -105,10 +123,11 @@ final class BodyMemory {
     }
 
     /**
-     * Charges the document that has begun to arrive on a stream, in place of the last amount. A
-     * short one costs nothing, so that lease renewals and usual watches are never refused.
+     * Charges the document that has begun to arrive on a stream, in place of the previous charge. 0
+     * only releases that charge. A short document costs nothing, so that lease renewals and usual
+     * watches are never refused.
      */
-    void keepsUnfinished(int bytes, Owner owner) {
+    void chargeUnfinished(int bytes, Owner owner) {
         if (unfinished != null) {
             unfinished.end();
             unfinished = null;
@@ -116,13 +135,18 @@ final class BodyMemory {
         if (bytes > JsonSplitter.SMALL_BYTES && memory.isBounded()) {
             ArrivingRequest next = newRequest(owner);
             unfinished = next;
+            // This reserves nothing: the bytes are charged as they are, or refused if there is no
+            // room.
             next.postpone(bytes);
             next.received((long) COPIES * bytes);
         }
     }
 
-    /** Charges the buffer of a web socket's incomplete frame, in place of the last amount. */
-    void keepsFrame(int bytes, Owner owner) {
+    /**
+     * Charges the buffer of a web socket's incomplete frame, in place of the previous charge. 0
+     * only releases that charge.
+     */
+    void chargeFrame(int bytes, Owner owner) {
         if (frame != null) {
             frame.end();
             frame = null;
@@ -135,30 +159,37 @@ final class BodyMemory {
         }
     }
 
-    private void begin(LongSupplier progress, Owner owner) {
+    /**
+     * Asks for the turn and then for the memory, and sets {@link #isWaiting} if it has to wait for
+     * either.
+     */
+    private void begin(LongSupplier connectionBytes, Owner owner) {
         if (memory.isBounded()) {
             request = newRequest(owner);
+            // Only record the length here. The memory is reserved once the call has its turn.
             request.postpone(chargeBytes);
         }
         Runnable afterTurn =
                 () -> {
-                    if (!isRefused && takesMemory(progress, owner)) {
+                    if (!isRefused && reserveOrWait(connectionBytes, owner)) {
                         isWaiting = false;
                         owner.admitted();
                     }
                 };
         isWaiting =
-                !owner.takeEarlyTurnOrWait(turnBytes, afterTurn) || !takesMemory(progress, owner);
+                !owner.takeEarlyTurnOrWait(turnBytes, afterTurn)
+                        || !reserveOrWait(connectionBytes, owner);
         if (request != null) {
             request.received(receivedBytes);
         }
     }
 
-    private boolean takesMemory(LongSupplier progress, Owner owner) {
-        if (request == null || request.admits(chargeBytes, progress)) {
+    /** Reserves the body's memory. Returns false if the body has to wait for it. */
+    private boolean reserveOrWait(LongSupplier connectionBytes, Owner owner) {
+        if (request == null || request.admits(chargeBytes, connectionBytes)) {
             return true;
         }
-        // Those who have the memory may need this turn.
+        // The calls that have the memory may need this turn to finish.
         owner.giveUpTurn();
         return false;
     }
@@ -208,7 +239,10 @@ final class BodyMemory {
         return isWaiting || isRefused;
     }
 
-    /** Call this when the body is complete and does not wait. */
+    /**
+     * Stops the budget's checks that the client keeps sending. Call this when the body is complete
+     * and does not wait.
+     */
     void arrived() {
         if (request != null) {
             request.arrived();

@@ -13,7 +13,12 @@ final class ConnectionPacer implements ResponsePacer {
     private final HttpResponder response;
     private final Executor loop;
 
+    /**
+     * Whether a thread waits in {@link #awaitRoom}, and its earlier data has reached the
+     * connection.
+     */
     private boolean isAwaited;
+
     private volatile boolean isReady;
     private volatile boolean isOver;
     private final Backpressure room = new Backpressure(() -> isReady, () -> isOver);

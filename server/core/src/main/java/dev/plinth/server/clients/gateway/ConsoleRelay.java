@@ -30,8 +30,9 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves the console outside a member, for {@code plinth ctl console}. It passes the page's
- * requests on with the credentials of whoever started it, so the browser needs none.
+ * Serves the web console outside a member, for {@code plinth ctl console}. It passes the page's
+ * requests on to a member, with the credentials of whoever started the command, so the browser
+ * needs none.
  *
  * <p>Other users of the machine and other web pages can reach its port too. So every request for
  * data must carry a secret key in a header, and only requests that change nothing are passed on.
@@ -43,11 +44,14 @@ public final class ConsoleRelay implements DispatchedHttp {
         Message call(MethodDescriptor<Message, Message> method, Message request)
                 throws StatusException;
 
-        /** Reads a page, such as {@code /metrics}, whatever its status. */
+        /** Returns the body of a page, such as {@code /metrics}, whatever its HTTP status is. */
         byte[] page(String pathAndQuery) throws IOException;
     }
 
-    /** Not a cookie, which a browser would also send to the other ports of this machine. */
+    /**
+     * The header with the secret key. The key is not in a cookie, because a browser would also send
+     * that to the other ports of this machine.
+     */
     private static final String KEY_HEADER = "Plinth-Console-Key";
 
     private static final Set<String> CALLS =
@@ -91,6 +95,7 @@ public final class ConsoleRelay implements DispatchedHttp {
             Executor loop,
             @Nullable RemoteIdentity identity) {
         String uri = request.uri();
+        // The console's own files need no key.
         if (files.handle(request.method(), uri, response)) {
             return HttpConnection.IgnoredBody.INSTANCE;
         }
@@ -135,7 +140,8 @@ public final class ConsoleRelay implements DispatchedHttp {
                             JsonMapping.parse(
                                     document,
                                     Objects.requireNonNull(requests.getMessagePrototype())));
-            JsonResponses json = new JsonResponses(result.getDescriptorForType(), false, shapes);
+            JsonResponses json =
+                    new JsonResponses(result.getDescriptorForType(), /* isStream= */ false, shapes);
             response.respond(HttpResponseStatus.OK, JSON, json.whole(result.toByteArray()));
         } catch (JsonSyntaxException e) {
             fail(response, Status.INVALID_ARGUMENT.withDescription(e.getMessage()));

@@ -26,10 +26,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Executes one HTTP request of the JSON gateway as a call to a gRPC service.
  *
- * <p>For a method with a single request, this is the first JSON document in the body, and an empty
- * body means an empty request. For a method with a stream of requests, each document is a request.
- * A single response is returned as one document. A stream returns one line {@code {"result":…}} per
- * message and, if it fails, {@code {"error":…}} at the end.
+ * <p>For a method with a single request, the request is the first JSON document in the body, and an
+ * empty body means an empty request. For a method with a stream of requests, each document is a
+ * request. A single response is returned as one document. A stream returns one line {@code
+ * {"result":…}} per message and, if it fails, {@code {"error":…}} at the end.
  *
  * <p>The state belongs to the connection's event loop. Other threads parse a long single request,
  * and convert a long response to JSON, part by part as the connection accepts it. So a response
@@ -44,7 +44,9 @@ final class GatewayCall implements Exchange {
 
     private static final byte[] EMPTY_REQUEST = JsonMapping.utf8("{}");
 
+    /** Starts the gRPC call, given the receiver of its responses. */
     private final Function<LocalCall.Caller, LocalCall> starter;
+
     private final JsonResponses json;
     private final JsonDialect dialect;
     private final HttpResponder responder;
@@ -61,35 +63,49 @@ final class GatewayCall implements Exchange {
     private final BodyMemory.Owner bodyOwner = new BodyOwner();
 
     /**
-     * Whether a long body waits for its turn before it is read, which starts the call early. Only
-     * the unary methods of the KV service do that, because other services may refuse a call at its
-     * start.
+     * Whether a long body waits for its turn in the scheduler before it is read. For that, the gRPC
+     * call must start before its request is complete. Only the unary methods of the KV service do
+     * that, because other services may refuse a call at its start.
      */
-    private final boolean takesTurn;
+    private final boolean takesEarlyTurn;
 
     private final ClientPolicy policy;
 
+    /** Null until {@link #startedCall} starts the gRPC call. */
     private @Nullable LocalCall call;
+
+    /**
+     * The text of the single request, once it is complete. {@link #EMPTY_REQUEST} replaces it when
+     * it is no longer needed, to free its memory.
+     */
     private byte @Nullable [] document;
+
     private @Nullable LongDocument longDocument;
+
+    /** The JSON of a short single response. It is sent when the call has ended with success. */
     private byte @Nullable [] response;
 
     /** Whether the headers of the response were sent. */
     private boolean begun;
 
-    /** Whether to request the next message only when the connection has room. */
+    /**
+     * Whether the next response of a stream is to be requested as soon as the connection has room.
+     */
     private boolean awaitingRoom;
 
-    /** True while a thread writes a response. Everything after that has to wait. */
+    /**
+     * True while a thread writes a response. The next response, and the end of the call, have to
+     * wait for it.
+     */
     private boolean isWriting;
 
     /** The end of the call, if it arrived while a response was being written. */
-    private @Nullable Status statusBehind;
+    private @Nullable Status deferredStatus;
 
     /** Whether the body ended while the request waited for its turn or for memory. */
-    private boolean isEndBehind;
+    private boolean isEndDeferred;
 
-    /** Whether the exchange has ended, so that nothing more is read or sent. */
+    /** Whether this HTTP request has ended, so that nothing more is read or sent. */
     private boolean over;
 
     GatewayCall(
@@ -112,16 +128,17 @@ final class GatewayCall implements Exchange {
         this.background = background;
         this.parsers = parsers;
         this.pacer = new ConnectionPacer(responder, loop);
-
         this.responder = responder;
         this.loop = loop;
         this.messageBytesMax = messageBytesMax;
         this.manyRequests = !method.getType().clientSendsOneMessage();
         this.manyResponses = !method.getType().serverSendsOneMessage();
-        this.takesTurn = !manyResponses && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
+        this.takesEarlyTurn = !manyResponses && KVGrpc.SERVICE_NAME.equals(method.getServiceName());
         this.splitter =
                 new JsonSplitter(
-                        documentBytesMax(messageBytesMax), policy.jsonValuesMax(), this::document);
+                        documentBytesMax(messageBytesMax),
+                        policy.jsonValuesMax(),
+                        this::onDocument);
         this.requestPrototype =
                 Objects.requireNonNull(
                         ((PrototypeMarshaller<Message>) method.getRequestMarshaller())
@@ -145,7 +162,7 @@ final class GatewayCall implements Exchange {
             if (manyRequests) {
                 splitter.feed(bytes);
                 if (!over) {
-                    body.keepsUnfinished(splitter.pendingBytes(), bodyOwner);
+                    body.chargeUnfinished(splitter.pendingBytes(), bodyOwner);
                 }
             } else {
                 body.received(bytes.readableBytes(), responder.connectionBytes(), bodyOwner);
@@ -163,7 +180,7 @@ final class GatewayCall implements Exchange {
     @Override
     public void buffered(int bytes) {
         if (policy.chargesBuffers() && !over) {
-            body.keepsFrame(bytes, bodyOwner);
+            body.chargeFrame(bytes, bodyOwner);
         }
     }
 
@@ -180,6 +197,8 @@ final class GatewayCall implements Exchange {
     @Override
     public boolean hasRoom() {
         LocalCall present = call;
+        // A stream has room if its call asks for a request, has not started, or is over. A single
+        // request has room unless it waits.
         return manyRequests ? over || present == null || present.takesRequest() : !awaitsMemory();
     }
 
@@ -191,7 +210,7 @@ final class GatewayCall implements Exchange {
     private final class BodyOwner implements BodyMemory.Owner {
         @Override
         public boolean takeEarlyTurnOrWait(int bytes, Runnable next) {
-            return !takesTurn || started().takeEarlyTurnOrWait(bytes, next);
+            return !takesEarlyTurn || startedCall().takeEarlyTurnOrWait(bytes, next);
         }
 
         @Override
@@ -203,7 +222,7 @@ final class GatewayCall implements Exchange {
 
         @Override
         public void admitted() {
-            if (isEndBehind) {
+            if (isEndDeferred) {
                 end();
             }
             responder.readOn();
@@ -225,7 +244,8 @@ final class GatewayCall implements Exchange {
         fail(status);
     }
 
-    private void document(byte[] text) {
+    /** Receives each complete JSON document of the body from the splitter. */
+    private void onDocument(byte[] text) {
         if (over) {
             return;
         }
@@ -241,13 +261,14 @@ final class GatewayCall implements Exchange {
         if (over) {
             return;
         }
-        isEndBehind = body.isWaiting();
-        if (isEndBehind) {
+        isEndDeferred = body.isWaiting();
+        if (isEndDeferred) {
             return;
         }
         body.arrived();
         try {
             if (document == null) {
+                // This passes a document that the splitter still keeps to onDocument.
                 splitter.end();
             }
         } catch (JsonSyntaxException e) {
@@ -269,10 +290,11 @@ final class GatewayCall implements Exchange {
 
     private void endRequests() {
         if (!over) {
-            started().halfClose();
+            startedCall().halfClose();
         }
     }
 
+    /** Sends the single request, and ends the requests. */
     private void sendOnly(Message request) {
         send(request);
         endRequests();
@@ -290,11 +312,12 @@ final class GatewayCall implements Exchange {
         if (request.getSerializedSize() > messageBytesMax) {
             fail(Call.tooLarge(request.getSerializedSize(), messageBytesMax));
         } else if (!over) {
-            started().sendRequest(request);
+            startedCall().sendRequest(request);
         }
     }
 
-    private LocalCall started() {
+    /** Returns the gRPC call, and starts it if that has not happened yet. */
+    private LocalCall startedCall() {
         LocalCall present = call;
         if (present == null) {
             present = starter.apply(new Responses());
@@ -327,14 +350,14 @@ final class GatewayCall implements Exchange {
     }
 
     /**
-     * Marks the exchange as ended, and drops the request's data, because the connection may keep
-     * this object for long.
+     * Marks the HTTP request as ended, and drops the request's data, because the connection may
+     * keep this object for long.
      */
     private void setOver() {
         over = true;
         splitter.discard();
-        body.keepsUnfinished(0, bodyOwner);
-        body.keepsFrame(0, bodyOwner);
+        body.chargeUnfinished(/* bytes= */ 0, bodyOwner);
+        body.chargeFrame(/* bytes= */ 0, bodyOwner);
         if (document != null) {
             document = EMPTY_REQUEST;
         }
@@ -349,7 +372,11 @@ final class GatewayCall implements Exchange {
         pacer.end();
     }
 
-    private void shortMessage(EncodedResponse message) {
+    /**
+     * Converts a short response on the event loop. A stream sends it at once, and a single response
+     * is kept until the call's end.
+     */
+    private void handleShortResponse(EncodedResponse message) {
         byte[] document;
         try {
             document = json.whole(message.toByteArray());
@@ -362,14 +389,15 @@ final class GatewayCall implements Exchange {
             return;
         }
         begin(Status.OK);
-        responder.chunk(document, true);
-        started().took(document.length);
+        responder.chunk(document, /* endsDocument= */ true);
+        // Report the progress, so that the memory budget does not take the client for paused.
+        startedCall().took(document.length);
         requestMore();
     }
 
     private void requestMore() {
         if (responder.isWritable()) {
-            started().readResponse();
+            startedCall().readResponse();
         } else {
             awaitingRoom = true;
         }
@@ -384,7 +412,7 @@ final class GatewayCall implements Exchange {
         loop.execute(() -> {
             if (!over) {
                 begin(Status.OK);
-                responder.announce(size, manyResponses);
+                responder.announce(size, /* isLine= */ manyResponses);
             }
         });
         json.write(encoded, pacer, pieces);
@@ -396,6 +424,8 @@ final class GatewayCall implements Exchange {
         try {
             Pieces pieces = new Pieces();
             if (message.isPaced()) {
+                // It is read from the store while it is written, so its JSON size is not known in
+                // advance.
                 json.write(message, pacer, pieces);
             } else {
                 writeAnnounced(message.toByteArray(), pieces);
@@ -411,18 +441,23 @@ final class GatewayCall implements Exchange {
         }
     }
 
+    /**
+     * Continues on the event loop after {@link #write}.
+     *
+     * @param isWhole whether the response was written completely
+     */
     private void written(boolean isWhole) {
         isWriting = false;
-        Status behind = statusBehind;
+        Status deferred = deferredStatus;
         if (over) {
             return;
         }
         if (!isWhole) {
             setOver();
             responder.cutOff();
-            started().cancel();
-        } else if (behind != null) {
-            closed(behind);
+            startedCall().cancel();
+        } else if (deferred != null) {
+            closed(deferred);
         } else if (manyResponses) {
             requestMore();
         }
@@ -437,12 +472,12 @@ final class GatewayCall implements Exchange {
 
         @Override
         public void accept(byte[] piece) {
-            send(false);
+            send(/* endsDocument= */ false);
             last = piece;
         }
 
         void end() {
-            send(true);
+            send(/* endsDocument= */ true);
         }
 
         private void send(boolean endsDocument) {
@@ -454,18 +489,23 @@ final class GatewayCall implements Exchange {
                 if (!over) {
                     begin(Status.OK);
                     responder.chunk(piece, endsDocument);
-                    started().took(piece.length);
+                    startedCall().took(piece.length);
                 }
             });
         }
     }
 
+    /**
+     * Releases the request's memory, and sends the headers of a chunked response unless they were
+     * sent already.
+     */
     private void begin(Status status) {
         body.release();
         if (!begun) {
             begun = true;
             if (policy.chargesBuffers() && manyResponses) {
-                // A message is only charged until the call is asked for the next one.
+                // A message is charged only until the next one is requested, so few unsent bytes
+                // may be left by then.
                 responder.keepQueueShort();
             }
             responder.header("Grpc-Metadata-Content-Type", "application/grpc");
@@ -473,22 +513,25 @@ final class GatewayCall implements Exchange {
         }
     }
 
+    /** Completes the HTTP response at the end of the gRPC call. */
     private void closed(Status status) {
         body.release();
         if (over) {
             return;
         }
         if (body.isWaiting() && !status.isOk()) {
+            // The call has failed while the body was waiting, so the connection must also read
+            // again.
             bodyOwner.refused(status);
             return;
         }
         if (isWriting) {
-            statusBehind = status;
+            deferredStatus = status;
             return;
         }
         byte[] single = response;
-        // Only a long response begins before the end of the call, and by now it was sent as a
-        // whole.
+        // A single response has begun before the end of the call only if it is long. It is not
+        // being written any more, so all of it was sent.
         boolean isSingleSent = begun && !manyResponses;
         if (!status.isOk() && !isSingleSent) {
             fail(status);
@@ -515,7 +558,7 @@ final class GatewayCall implements Exchange {
             responder.cutOff();
         } else if (manyResponses && call != null) {
             begin(status);
-            responder.chunk(dialect.streamError(status), true);
+            responder.chunk(dialect.streamError(status), /* endsDocument= */ true);
             responder.finish();
         } else {
             if (status.getCode() == Status.Code.UNAUTHENTICATED) {
@@ -543,7 +586,7 @@ final class GatewayCall implements Exchange {
             if (over) {
                 message.release();
             } else if (!message.isPaced() && message.size() <= SHORT_BYTES_MAX) {
-                shortMessage(message);
+                handleShortResponse(message);
             } else {
                 isWriting = true;
                 background.execute(() -> write(message));

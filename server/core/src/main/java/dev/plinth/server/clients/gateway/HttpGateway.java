@@ -60,13 +60,14 @@ public final class HttpGateway implements DispatchedHttp {
     private static final Pattern METADATA_NAME = Pattern.compile("[0-9a-z_.-]+");
     private static final Pattern TIMEOUT = Pattern.compile("[0-9]{1,18}[HMSmun]");
 
-    // For the HTTP/1.1 connections of this store; see EventLoopThrottle.
+    // At most REQUESTS_PER_ROUND HTTP/1.1 requests of this store begin in one round of an event
+    // loop, and one more for each NANOS_PER_EXTRA that the loop spends on other work.
     static final int REQUESTS_PER_ROUND = 8;
     private static final long NANOS_PER_EXTRA = 500_000;
 
     /**
-     * Health checks, lease renewals and compactions. They have a queue of their own, so that they
-     * never wait behind a flood of other requests.
+     * The paths of health checks, lease renewals and compactions. These requests have a queue of
+     * their own, so that they never wait behind a flood of other requests.
      */
     private static final Pattern VITAL_PATH =
             Pattern.compile("/(health|livez|readyz|v3(beta)?/(lease/keepalive|kv/compaction))");
@@ -84,7 +85,7 @@ public final class HttpGateway implements DispatchedHttp {
     private final Executor parsers;
 
     /**
-     * @param sites other paths, in addition to the API and the endpoints
+     * @param sites serve further paths, such as the console and the debug pages
      * @param background writes long responses as fast as their receivers accept them; virtual
      *     threads
      * @param parsers parses long requests; platform threads
@@ -107,17 +108,23 @@ public final class HttpGateway implements DispatchedHttp {
         this.isAuthEnabled = isAuthEnabled;
     }
 
-    /** Converts a request and a response, so that the first client does not wait for classes. */
+    /**
+     * Converts a request and a response, so that the first client does not wait for classes to
+     * load.
+     */
     public static void warmUp() throws IOException {
         try {
-            // The quick reader gives up at the number, so both readers run.
+            // Our fast reader gives up at the number 1e1, so protobuf's JSON parser runs too.
             byte[] request = JsonMapping.utf8("{\"key\":\"aw==\",\"limit\":1e1}");
             var _ = JsonMapping.parse(request, RangeRequest.getDefaultInstance());
         } catch (JsonSyntaxException e) {
             throw new IOException(e);
         }
         var _ =
-                new JsonResponses(RangeResponse.getDescriptor(), false, new JsonShape.Shapes())
+                new JsonResponses(
+                                RangeResponse.getDescriptor(),
+                                /* isStream= */ false,
+                                new JsonShape.Shapes())
                         .whole(RangeResponse.newBuilder().setCount(1).build().toByteArray());
     }
 
@@ -140,10 +147,11 @@ public final class HttpGateway implements DispatchedHttp {
             @Nullable RemoteIdentity identity) {
         if (request.method().equals(HttpMethod.OPTIONS) && request.uri().equals("*")) {
             // Load balancers ask this about the server as a whole.
-            response.respond(HttpResponseStatus.OK, "", new byte[0]);
+            response.respond(HttpResponseStatus.OK, /* contentType= */ "", new byte[0]);
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         String host = hostName(request.headers().get(HttpHeaderNames.HOST));
+        // The identity is null without TLS, and only then does the whitelist of hosts apply.
         if (identity == null && !options.allowsHost(host)) {
             HttpConnection.refuse(
                     response, HttpResponseStatus.MISDIRECTED_REQUEST, unknownHost(host) + "\n");
@@ -151,7 +159,7 @@ public final class HttpGateway implements DispatchedHttp {
         }
         allowOrigin(request, response);
         if (request.method().equals(HttpMethod.OPTIONS)) {
-            response.respond(HttpResponseStatus.OK, "", new byte[0]);
+            response.respond(HttpResponseStatus.OK, /* contentType= */ "", new byte[0]);
             return HttpConnection.IgnoredBody.INSTANCE;
         }
         QueryStringDecoder uri = new QueryStringDecoder(request.uri());
@@ -188,7 +196,9 @@ public final class HttpGateway implements DispatchedHttp {
     }
 
     /**
-     * Any gateway path may open a web socket. Like in etcd, errors are then sent over the socket.
+     * Returns the maximum message size for a web socket, or 0 if the request may not open one. Any
+     * path below the prefix of the gateway may open one, even an unknown path. As in etcd, errors
+     * are then sent over the socket.
      */
     @Override
     public int webSocketBytesMax(HttpRequest request, @Nullable RemoteIdentity identity) {
@@ -246,13 +256,15 @@ public final class HttpGateway implements DispatchedHttp {
         }
         Deadline deadline = nanos == 0 ? null : Deadline.after(nanos, TimeUnit.NANOSECONDS);
         Headers headers = headers(request);
-        // Clients of the gateway need a token, as in etcd.
-        Client client = Client.local(origin, null);
+        // As in etcd, a certificate names no user here: clients of the gateway need a token.
+        Client client = Client.local(origin, /* certificateUser= */ null);
         return new GatewayCall(
                 caller -> services.call(method, headers, client, deadline, loop, caller),
                 ofMessages(method),
                 new JsonResponses(
-                        responseOf(method), !method.getType().serverSendsOneMessage(), shapes),
+                        responseOf(method),
+                        /* isStream= */ !method.getType().serverSendsOneMessage(),
+                        shapes),
                 dialect,
                 response,
                 loop,
@@ -273,7 +285,10 @@ public final class HttpGateway implements DispatchedHttp {
                 .getDescriptorForType();
     }
 
-    /** All these methods use protobuf messages. */
+    /**
+     * Casts the descriptor of a gateway method. That is safe, because all of them use protobuf
+     * messages.
+     */
     @SuppressWarnings("unchecked")
     static MethodDescriptor<Message, Message> ofMessages(MethodDescriptor<?, ?> method) {
         return (MethodDescriptor<Message, Message>) method;
@@ -283,6 +298,7 @@ public final class HttpGateway implements DispatchedHttp {
         response.respond(httpStatus, JSON, dialect.error(status));
     }
 
+    /** Adds the CORS headers to the response, if the request's origin is allowed. */
     private void allowOrigin(HttpRequest request, HttpResponder response) {
         String allowed = null;
         if (options.corsOrigins().contains("*")) {
@@ -334,13 +350,19 @@ public final class HttpGateway implements DispatchedHttp {
         return Headers.of(metadata);
     }
 
+    /** Appends a name and its value to {@code metadata}, unless gRPC does not allow the name. */
     private static void put(List<String> metadata, String name, String value) {
         if (METADATA_NAME.matcher(name).matches()) {
             metadata.add(name);
+            // Characters beyond ASCII become question marks.
             metadata.add(new String(value.getBytes(US_ASCII), US_ASCII));
         }
     }
 
+    /**
+     * The value of a {@code Host} header without its port, and without the brackets of an IPv6
+     * address.
+     */
     private static String hostName(@Nullable String host) {
         if (host == null) {
             return "";

@@ -12,7 +12,7 @@ import java.util.Set;
  * @param hostWhitelist host names accepted in requests without TLS; empty or {@code *} for all
  * @param certificatesNameUsers whether a client's certificate identifies its user
  * @param messageBytesMax maximum message size that a service accepts
- * @param policy the store's further limits
+ * @param policy the store's additional limits for its clients, which only keyspaces have
  * @param memory the budget that requests wait for
  */
 public record HttpOptions(

@@ -11,12 +11,14 @@ import java.util.function.BooleanSupplier;
 
 /**
  * What the gateway does differently while the member runs as etcd 3.5, whose clients look for other
- * fields in an error. Errors then have these fields as well as the later ones. Any thread.
+ * fields in an error. Errors then have the fields of 3.5 as well as those of later versions.
+ * Requests are also parsed more leniently, and two HTTP statuses differ. Any thread.
  *
- * @param isOld whether the member runs as 3.5 at the moment; a usual call does not ask
+ * @param isOld whether the member runs as 3.5 at the moment; it is asked only for errors and
+ *     unusual requests
  */
 record JsonDialect(BooleanSupplier isOld) {
-    /** That of etcd 3.6 and later. */
+    /** The dialect of etcd 3.6 and later. */
     static final JsonDialect CURRENT = new JsonDialect(() -> false);
 
     Message parse(byte[] document, Message prototype) throws JsonSyntaxException {
@@ -29,7 +31,7 @@ record JsonDialect(BooleanSupplier isOld) {
                 : HttpStatus.of(status.getCode());
     }
 
-    /** For a request with another method than POST. */
+    /** The HTTP status for a request whose method is not POST. */
     HttpResponseStatus wrongMethod() {
         return isOld.getAsBoolean()
                 ? HttpResponseStatus.METHOD_NOT_ALLOWED
@@ -43,6 +45,7 @@ record JsonDialect(BooleanSupplier isOld) {
             return JsonMapping.utf8(current);
         }
         String text = JsonStrings.quote(Objects.requireNonNullElse(status.getDescription(), ""));
+        // Insert the field before the others, in place of their opening brace.
         return JsonMapping.utf8("{\"error\":" + text + "," + current.substring(1));
     }
 

@@ -10,9 +10,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Parses a long JSON request of the gateway on a thread pool. If the event loop parsed them, a
- * flood of such requests would queue up in the sockets. The scheduler would not see it there, and
- * all other connections would wait behind it.
+ * Parses a long JSON request of the gateway on a thread pool. If the event loop parsed such
+ * requests itself, a flood of them would queue up in the sockets. The scheduler would not see them
+ * there, and all other connections would wait behind them.
  */
 final class LongDocument {
     private static final Status FAULT = Status.INTERNAL.withDescription("cannot read the request");
@@ -31,7 +31,7 @@ final class LongDocument {
         this.onFailed = onFailed;
     }
 
-    /** Call this on the loop. */
+    /** Starts the parsing on {@code pool}. Call this on the event loop. */
     void parseOn(Executor pool, JsonDialect dialect, Message prototype) {
         try {
             pool.execute(() -> parse(dialect, prototype));
@@ -53,6 +53,7 @@ final class LongDocument {
         if (present == null) {
             return;
         }
+        // This stays the outcome if the parser throws something unexpected.
         Runnable next = () -> onFailed.accept(FAULT);
         try {
             Message request = dialect.parse(present, prototype);
@@ -69,7 +70,8 @@ final class LongDocument {
         try {
             onParsed.accept(request);
         } catch (RuntimeException | Error fault) {
-            // No handler of the connection sees this, so its client would wait for ever.
+            // No handler of the connection sees this exception. Fail the call, or its client would
+            // wait for ever.
             onFailed.accept(FAULT);
             throw fault;
         }

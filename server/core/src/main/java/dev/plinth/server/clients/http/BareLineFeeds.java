@@ -8,7 +8,8 @@ import io.netty.util.AttributeKey;
 
 /**
  * Lets the lines of a connection's first HTTP request end with LF alone, as those of probes from a
- * shell do. It comes before the decoder, adds the missing CRs, and leaves after the headers.
+ * shell do. It comes before the decoder, adds the missing CRs, and removes itself from the pipeline
+ * after the headers.
  *
  * <p>A proxy in front may read such lines differently, and so take a second request for a part of
  * the first. Therefore the server must close the connection after its response if {@link
@@ -23,7 +24,10 @@ final class BareLineFeeds extends ChannelInboundHandlerAdapter {
     private boolean hasLineText;
     private boolean hasRequestBegun;
 
-    /** Whether no further request may follow the first one. */
+    /**
+     * Whether a line of the connection's first request has ended with LF alone. No further request
+     * may follow then.
+     */
     static boolean wereUsed(Channel connection) {
         return connection.hasAttr(USED);
     }
@@ -35,16 +39,18 @@ final class BareLineFeeds extends ChannelInboundHandlerAdapter {
             return;
         }
         ByteBuf mended = null;
-        boolean hasEnded = false;
-        for (int at = bytes.readerIndex(); at < bytes.writerIndex() && !hasEnded; at++) {
+        boolean haveHeadersEnded = false;
+        for (int at = bytes.readerIndex(); at < bytes.writerIndex() && !haveHeadersEnded; at++) {
             byte next = bytes.getByte(at);
             if (next == '\n') {
                 if (!isAfterCr) {
                     ctx.channel().attr(USED).set(true);
                     mended = mended == null ? ctx.alloc().buffer() : mended;
+                    // Move the bytes before this LF to the copy, which advances the reader index.
                     mended.writeBytes(bytes, at - bytes.readerIndex()).writeByte('\r');
                 }
-                hasEnded = hasRequestBegun && !hasLineText;
+                // An empty line ends the headers, unless it comes before the request.
+                haveHeadersEnded = hasRequestBegun && !hasLineText;
                 hasLineText = false;
             } else if (next != '\r') {
                 hasLineText = true;
@@ -56,7 +62,7 @@ final class BareLineFeeds extends ChannelInboundHandlerAdapter {
             mended.writeBytes(bytes);
             bytes.release();
         }
-        if (hasEnded) {
+        if (haveHeadersEnded) {
             ctx.pipeline().remove(this);
         }
         ctx.fireChannelRead(mended == null ? bytes : mended);

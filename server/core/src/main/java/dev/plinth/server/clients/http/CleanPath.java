@@ -14,7 +14,7 @@ import java.util.HexFormat;
  * server. Some clients combine a base URL that ends in a slash with {@code /v3/…}.
  */
 public final class CleanPath {
-    /** Characters that do not need escaping in a response, in addition to letters and digits. */
+    /** Characters that need no escaping in a redirect's path, in addition to letters and digits. */
     private static final String PLAIN = "-_.~$&+,/:;=@";
 
     private CleanPath() {}
@@ -34,6 +34,7 @@ public final class CleanPath {
         return true;
     }
 
+    /** Responds with a redirect to the path {@code clean}, with the request's query. */
     public static void redirect(
             String clean, HttpMethod method, QueryStringDecoder uri, HttpResponder response) {
         String query = uri.rawQuery();
@@ -46,7 +47,8 @@ public final class CleanPath {
                     ("<a href=\"" + html(target) + "\">Temporary Redirect</a>.\n\n")
                             .getBytes(UTF_8));
         } else {
-            response.respond(HttpResponseStatus.TEMPORARY_REDIRECT, "", new byte[0]);
+            response.respond(
+                    HttpResponseStatus.TEMPORARY_REDIRECT, /* contentType= */ "", new byte[0]);
         }
     }
 

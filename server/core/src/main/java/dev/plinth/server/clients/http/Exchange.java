@@ -8,29 +8,32 @@ import io.netty.buffer.ByteBuf;
  * Called on the connection's event loop.
  */
 public interface Exchange {
-    /** A part of the body. Only valid during the call. */
+    /** Receives a part of the body. The buffer is valid only until this method returns. */
     void content(ByteBuf bytes);
 
-    /** A web socket now holds so much memory for a long frame that is not complete; may be 0. */
+    /**
+     * Reports how many bytes a web socket now buffers for a long frame that is not complete; may be
+     * 0.
+     */
     default void buffered(int bytes) {}
 
     /**
-     * Whether the exchange takes more of the body. A web socket asks this after each message,
-     * because it does not mark the end of a request.
+     * Whether the exchange needs any more of the body, now or later. A web socket asks this after
+     * each message, because its protocol does not mark the end of a request.
      */
     boolean wantsMore();
 
     /**
-     * Whether it accepts more of the body now. If not, it calls {@link HttpResponder#readOn} when
-     * it does.
+     * Whether the exchange accepts more of the body right now. After returning false, it calls
+     * {@link HttpResponder#readOn} once it has room again.
      */
     default boolean hasRoom() {
         return true;
     }
 
     /**
-     * Whether it has no room because it waits for memory. It then still takes what the client has
-     * sent already.
+     * Whether the exchange has no room because it waits for memory. It then still takes what the
+     * client has sent already.
      */
     default boolean awaitsMemory() {
         return false;

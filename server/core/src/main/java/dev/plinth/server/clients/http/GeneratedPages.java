@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * thread to create the page.
  */
 public final class GeneratedPages implements DispatchedHttp {
-    /** A page. */
+    /** The response for one path, with its HTTP status code. */
     public record Page(int status, String contentType, String text) {}
 
     private final Map<String, Supplier<Page>> pages;

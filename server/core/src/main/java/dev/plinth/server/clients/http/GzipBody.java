@@ -9,12 +9,12 @@ import java.util.Locale;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * A compressed response for clients that support it. Like in etcd, this only applies to metrics;
+ * Compresses a response for clients that accept gzip. As in etcd, only the metrics are compressed;
  * the gateway's responses are never compressed.
  */
 public final class GzipBody {
     /** A client excludes a coding by giving it the quality 0. */
-    private static final String NONE = "q=0(\\.0{0,3})?";
+    private static final String QUALITY_ZERO = "q=0(\\.0{0,3})?";
 
     private GzipBody() {}
 
@@ -24,7 +24,7 @@ public final class GzipBody {
             for (String coding : header.toLowerCase(Locale.ROOT).split(",")) {
                 String[] parts = coding.split(";", 2);
                 if (parts[0].strip().equals("gzip")) {
-                    return parts.length == 1 || !parts[1].strip().matches(NONE);
+                    return parts.length == 1 || !parts[1].strip().matches(QUALITY_ZERO);
                 }
             }
         }

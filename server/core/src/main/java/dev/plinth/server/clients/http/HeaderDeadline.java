@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * time. Between requests, a connection may be idle for any length of time.
  *
  * <p>This comes before the decoder. {@link HttpConnection} comes after it, and passes everything
- * that was decoded to {@link #decoded}. There is only a timer if a request arrives in several
- * parts. Belongs to the event loop.
+ * that was decoded to {@link #decoded}. A timer is started only if a request's headers arrive in
+ * several reads. Belongs to the event loop.
  */
 final class HeaderDeadline extends ChannelInboundHandlerAdapter {
     private enum Awaited {
@@ -36,6 +36,7 @@ final class HeaderDeadline extends ChannelInboundHandlerAdapter {
         if (awaited == Awaited.REQUEST) {
             awaited = Awaited.END_OF_HEADERS;
         }
+        // If these bytes complete the headers, this calls decoded(), which changes awaited.
         ctx.fireChannelRead(bytes);
         if (awaited == Awaited.END_OF_HEADERS && timer == null) {
             timer = ctx.executor().schedule(() -> close(ctx), seconds, TimeUnit.SECONDS);

@@ -22,33 +22,42 @@ import org.jspecify.annotations.Nullable;
  */
 final class Http1Response implements HttpResponder {
     private final ChannelHandlerContext ctx;
-    private final Runnable progress;
+    private final Runnable onProgress;
     private final HttpHeaders headers = new DefaultHttpHeaders();
 
-    /** HTTP/1.0 has no chunks: a response has a length, or ends with the connection. */
-    private final boolean isOld;
+    /**
+     * Whether the request uses HTTP/1.0, which has no chunks: a response has a length, or ends with
+     * the connection.
+     */
+    private final boolean isHttp10;
 
     private final boolean isHead;
     private boolean keepsAlive;
     private boolean isComplete;
 
-    /** Whether the size of a chunk was sent, but not its end. */
+    /**
+     * Whether {@link #announce} has sent the size of a chunk, and the chunk's end has not been sent
+     * yet.
+     */
     private boolean isWithinChunk;
 
     private ChannelFuture lastWrite;
 
     /**
      * @param keepsAlive whether another request may follow
-     * @param progress runs on the loop when the response is complete, or its exchange has room
+     * @param onProgress runs on the loop when the response is complete, or its exchange has room
      *     again
      */
     Http1Response(
-            ChannelHandlerContext ctx, HttpRequest request, boolean keepsAlive, Runnable progress) {
+            ChannelHandlerContext ctx,
+            HttpRequest request,
+            boolean keepsAlive,
+            Runnable onProgress) {
         this.ctx = ctx;
         this.keepsAlive = keepsAlive;
-        this.progress = progress;
+        this.onProgress = onProgress;
         boolean isValid = request.decoderResult().isSuccess();
-        this.isOld = isValid && request.protocolVersion().equals(HttpVersion.HTTP_1_0);
+        this.isHttp10 = isValid && request.protocolVersion().equals(HttpVersion.HTTP_1_0);
         this.isHead = isValid && request.method().equals(HttpMethod.HEAD);
         this.lastWrite = ctx.newSucceededFuture();
     }
@@ -78,7 +87,7 @@ final class Http1Response implements HttpResponder {
     }
 
     /** Sends "100 Continue" to a client that waits for it before it sends the body. */
-    void invitesBody() {
+    void sendContinue() {
         send(ResponseHead.bytes("HTTP/1.1 100 Continue\r\n\r\n"));
     }
 
@@ -93,6 +102,7 @@ final class Http1Response implements HttpResponder {
             ResponseHead.complete(headers, contentType);
             headers.setInt("Content-Length", body.length);
             send(head(status), isHead ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(body));
+            // Count the body toward the connection's memory until it is sent.
             ConnectionMeter.includeUntil(lastWrite, isHead ? 0 : body.length);
             complete();
         });
@@ -102,7 +112,7 @@ final class Http1Response implements HttpResponder {
     public void begin(HttpResponseStatus status, String contentType) {
         onLoop(() -> {
             ResponseHead.complete(headers, contentType);
-            if (isOld) {
+            if (isHttp10) {
                 keepsAlive = false;
             } else {
                 headers.set("Transfer-Encoding", "chunked");
@@ -117,17 +127,17 @@ final class Http1Response implements HttpResponder {
      * the version's default, which is to close in HTTP/1.0 and to keep alive in HTTP/1.1.
      */
     private ByteBuf head(HttpResponseStatus status) {
-        if (isOld == keepsAlive) {
+        if (isHttp10 == keepsAlive) {
             headers.set("Connection", keepsAlive ? "keep-alive" : "close");
         }
         return ResponseHead.encode(
-                isOld ? HttpVersion.HTTP_1_0 : HttpVersion.HTTP_1_1, status, headers);
+                isHttp10 ? HttpVersion.HTTP_1_0 : HttpVersion.HTTP_1_1, status, headers);
     }
 
     @Override
     public void announce(long documentBytes, boolean isLine) {
         onLoop(() -> {
-            if (!isOld) {
+            if (!isHttp10) {
                 isWithinChunk = true;
                 var _ = ctx.write(chunkSize(documentBytes), ctx.voidPromise());
             }
@@ -142,12 +152,13 @@ final class Http1Response implements HttpResponder {
     public void chunk(byte[] bytes, boolean endsDocument) {
         onLoop(() -> {
             ByteBuf content = Unpooled.wrappedBuffer(bytes);
-            if (isOld || (isWithinChunk && !endsDocument)) {
+            if (isHttp10 || (isWithinChunk && !endsDocument)) {
                 send(content);
             } else if (isWithinChunk) {
                 isWithinChunk = false;
                 send(content, ResponseHead.bytes("\r\n"));
             } else if (bytes.length > 0) {
+                // Empty parts are skipped, because an empty chunk would end the response.
                 send(chunkSize(bytes.length), content, ResponseHead.bytes("\r\n"));
             }
         });
@@ -161,14 +172,14 @@ final class Http1Response implements HttpResponder {
     @Override
     public void finish() {
         onLoop(() -> {
-            send(isOld ? Unpooled.EMPTY_BUFFER : ResponseHead.bytes("0\r\n\r\n"));
+            send(isHttp10 ? Unpooled.EMPTY_BUFFER : ResponseHead.bytes("0\r\n\r\n"));
             complete();
         });
     }
 
     private void complete() {
         isComplete = true;
-        progress.run();
+        onProgress.run();
     }
 
     private void send(ByteBuf... parts) {
@@ -189,7 +200,7 @@ final class Http1Response implements HttpResponder {
 
     @Override
     public void readOn() {
-        onLoop(progress);
+        onLoop(onProgress);
     }
 
     private void onLoop(Runnable action) {

@@ -66,7 +66,12 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
             return 0;
         }
 
-        /** Returns false if a request must wait; see {@link EventLoopThrottle#take}. */
+        /**
+         * Asks whether a request may begin now, and returns false if it must wait; see {@link
+         * EventLoopThrottle#take}.
+         *
+         * @param begin runs when that wait is over, and returns false if the connection has closed
+         */
         default boolean takesTurn(HttpRequest request, EventExecutor loop, BooleanSupplier begin) {
             return true;
         }
@@ -83,15 +88,18 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     static final long BODY_PAUSE_SECONDS = 60;
 
     /**
-     * The memory that is assumed for the text of the waiting messages. They come from about one
-     * read, and keep its buffer or a copy of it.
+     * The memory that is assumed for the text of all messages in {@link #ahead} together. They come
+     * from about one read of the socket, and keep that read's buffer or a copy of it.
      */
     private static final int READ_BYTES = 16 << 10;
 
     /** A client that has been silent for this long is unlikely to have a request on its way. */
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** The calls that last until the client or another one does something. */
+    /**
+     * The paths of calls that may never end by themselves, because they wait for their own client
+     * or for another one.
+     */
     private static final Pattern ENDLESS =
             Pattern.compile(
                     "/v3\\w*/(watch|lease/keepalive|lock/lock|election/(campaign|observe))\\b");
@@ -112,18 +120,21 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     /** Whether a read was requested and has not ended. */
     private boolean readPending = true;
 
-    /** True while {@link #drain} runs, because handling a message may call it again. */
-    private boolean draining;
+    /** True while {@link #handleAhead} runs, because handling a message may call it again. */
+    private boolean isHandling;
 
     /** True after the last response. We ignore any further requests. */
     private boolean isClosing;
 
-    /** True once the member stops. */
+    /**
+     * True once the connection is to close after the request in progress, as when the member stops.
+     */
     private boolean isLastRequest;
 
-    /** The URI of the request in progress, and when the last one began. */
+    /** The URI of the request in progress; empty if there is none. */
     private String uri = "";
 
+    /** When the latest request began; before the first one, when the connection was set up. */
     private long requestNanos;
 
     private @Nullable ChannelHandlerContext context;
@@ -131,7 +142,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     /** True after the client has closed its half of the connection. */
     private boolean hasInputEnded;
 
-    /** Whether the next request has asked the dispatcher for its turn, and has got it. */
+    /** How far the next request has got in asking the dispatcher whether it may begin. */
     private Turn turn = Turn.NOT_ASKED;
 
     private @Nullable Future<?> bodyDeadline;
@@ -161,6 +172,13 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         return ENDLESS.matcher(uri).lookingAt();
     }
 
+    /**
+     * Brings the connection closer to its end while the member stops. An idle connection closes,
+     * and a request in progress becomes the last one. Returns whether the connection is closing.
+     *
+     * @param isLate whether a quick request would have come and ended by now. A call that may never
+     *     end is then cut off
+     */
     @Override
     public boolean drain(boolean isLate) {
         ChannelHandlerContext ctx = Objects.requireNonNull(context);
@@ -201,7 +219,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         endBodyPause();
         ahead.add(message);
         aheadWeight += MeteredRequestDecoder.weigh(message);
-        drain(ctx);
+        handleAhead(ctx);
     }
 
     /** About how much memory the messages take that cannot be handled yet. */
@@ -216,11 +234,11 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     /** Handles the received messages, up to the end of the request in progress. */
-    private void drain(ChannelHandlerContext ctx) {
-        if (draining) {
+    private void handleAhead(ChannelHandlerContext ctx) {
+        if (isHandling) {
             return;
         }
-        draining = true;
+        isHandling = true;
         while (!ahead.isEmpty() && !(exchange != null && bodyEnded) && hasRoom(ctx)) {
             if (ahead.peek() instanceof HttpRequest request && !takesTurn(ctx, request)) {
                 break;
@@ -229,9 +247,12 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
             aheadWeight -= MeteredRequestDecoder.weigh(message);
             handle(ctx, message);
         }
-        draining = false;
+        isHandling = false;
     }
 
+    /**
+     * Whether the next request may begin now. If not, the dispatcher calls {@link #turnCame} later.
+     */
     private boolean takesTurn(ChannelHandlerContext ctx, HttpRequest request) {
         boolean passes =
                 switch (turn) {
@@ -244,6 +265,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         return passes;
     }
 
+    /** Begins the request that has waited. Returns false if the connection has closed meanwhile. */
     private boolean turnCame(ChannelHandlerContext ctx) {
         if (!ctx.channel().isActive()) {
             return false;
@@ -252,7 +274,8 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         try {
             readOn(ctx);
         } catch (RuntimeException | Error fault) {
-            // No handler of the connection sees this, so its client would wait for ever.
+            // No handler of the connection sees this exception. Close the connection, or its client
+            // would wait for ever.
             exceptionCaught(ctx, fault);
         }
         return true;
@@ -264,11 +287,14 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     private void readOn(ChannelHandlerContext ctx) {
-        drain(ctx);
+        handleAhead(ctx);
         readMore(ctx);
     }
 
-    /** Reads on if there is room, and limits how long the client may pause within a body. */
+    /**
+     * Requests the next read of the socket if there is room, and limits how long the client may
+     * pause within a body.
+     */
     private void readMore(ChannelHandlerContext ctx) {
         if (hasInputEnded) {
             closeIfAbandoned(ctx);
@@ -278,7 +304,8 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
             readPending = true;
             ctx.read();
         }
-        // While we do not read, or have not handled what was read, the client is not to blame.
+        // A pause counts against the client only while a read is pending, and all received messages
+        // are handled.
         boolean isWaiting = readPending && ahead.isEmpty();
         Exchange current = exchange;
         if (isWaiting
@@ -302,18 +329,20 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
 
     /**
      * Decides what happens after the client has closed its half of the connection. A probe through
-     * {@code nc} or {@code socat} does that after its request, and still gets the response. But it
-     * looks just like a client that has gone, so a call of the JSON API, which may wait for a lock,
-     * is cancelled as in etcd.
+     * {@code nc} or {@code socat} does that after its request, and still gets the response. But
+     * such a probe looks just like a client that has gone. So a call of the JSON API, which may
+     * wait for a lock, is cancelled as in etcd. Those calls are the ones whose exchange is not
+     * {@link IgnoredBody}.
      */
     private void closeIfAbandoned(ChannelHandlerContext ctx) {
         Exchange current = exchange;
-        if (draining || isClosing) {
+        if (isHandling || isClosing) {
             return;
         }
         if (current != null && current != IgnoredBody.INSTANCE) {
             close(ctx);
         } else if (ahead.isEmpty() && (current == null || !bodyEnded)) {
+            // There is no request in progress, or its body can never be completed.
             isClosing = true;
             ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
         }
@@ -323,6 +352,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         var _ = ctx.close();
     }
 
+    /** Cancels the deadline for the client's pause within a body. */
     private void endBodyPause() {
         Future<?> pending = bodyDeadline;
         if (pending != null) {
@@ -358,6 +388,10 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         }
     }
 
+    /**
+     * Starts a request: refuses it, turns the connection into a web socket, or passes the request
+     * to the dispatcher.
+     */
     private void begin(ChannelHandlerContext ctx, HttpRequest request) {
         request.setUri(withoutHost(request.uri()));
         uri = request.uri();
@@ -391,7 +425,7 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
             return;
         }
         if (HttpUtil.is100ContinueExpected(request)) {
-            next.invitesBody();
+            next.sendContinue();
         }
         RemoteIdentity identity = RemoteIdentity.of(ctx.channel());
         if (WebSocketHandshake.isWanted(request) && !hasInputEnded) {
@@ -412,7 +446,10 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         exchange = dispatcher.dispatch(request, next, ctx.executor(), identity);
     }
 
-    /** Why a request cannot be read; null if it can. */
+    /**
+     * The HTTP status with which a malformed or unsupported request is refused; null if the request
+     * is acceptable.
+     */
     private static @Nullable HttpResponseStatus refusal(HttpRequest request) {
         Throwable failure = request.decoderResult().cause();
         if (failure instanceof TooLongFrameException) {
@@ -434,7 +471,10 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
                 : HttpResponseStatus.EXPECTATION_FAILED;
     }
 
-    /** Some proxies request {@code http://host/path} instead of {@code /path}. */
+    /**
+     * Removes the scheme and the host from a URI. Some proxies request {@code http://host/path}
+     * instead of {@code /path}.
+     */
     private static String withoutHost(String uri) {
         int scheme = uri.indexOf("://");
         if (scheme < 0 || uri.startsWith("/")) {
@@ -452,15 +492,16 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
     }
 
     /** Responds with plain text that a browser cannot interpret as anything else. */
-    public static void refuse(HttpResponder responder, HttpResponseStatus status, String words) {
+    public static void refuse(HttpResponder responder, HttpResponseStatus status, String text) {
         responder.header("X-Content-Type-Options", "nosniff");
-        responder.respond(status, HttpResponder.TEXT, JsonMapping.utf8(words));
+        responder.respond(status, HttpResponder.TEXT, JsonMapping.utf8(text));
     }
 
     /** Whether the escape sequences in the URI are valid. */
     static boolean isReadable(String uri) {
         try {
             QueryStringDecoder parts = new QueryStringDecoder(uri);
+            // Neither result is ever null. The calls decode the URI, and throw if that fails.
             return parts.path() != null && parts.parameters() != null;
         } catch (IllegalArgumentException _) {
             return false;
@@ -477,7 +518,6 @@ public final class HttpConnection extends ChannelInboundHandlerAdapter
         openResponse = null;
         uri = "";
         if (!current.keepsAlive() || isLastRequest) {
-
             isClosing = true;
             releaseAhead();
             current.closeWhenSent();

@@ -41,7 +41,7 @@ public final class HttpListener implements AutoCloseable {
     public static HttpListener start(
             SocketAddress address, SocketLoops transport, @Nullable ServerTls tls, PlainHttp http)
             throws IOException {
-        return start(address, transport, tls, http, null);
+        return start(address, transport, tls, http, /* connections= */ null);
     }
 
     /**
@@ -59,10 +59,16 @@ public final class HttpListener implements AutoCloseable {
             @Nullable ConnectionLimit connections)
             throws IOException {
         return routed(
-                transport.bind(address), tls, Router.to(new Destination(null, http)), connections);
+                transport.bind(address),
+                tls,
+                Router.to(new Destination(/* methods= */ null, http)),
+                connections);
     }
 
-    /** Starts accepting on a bound socket, for connections with different destinations. */
+    /**
+     * Starts accepting on a bound socket. The router chooses the handler for each connection, such
+     * as that of a keyspace.
+     */
     public static HttpListener routed(
             ListeningSocket socket,
             @Nullable ServerTls tls,

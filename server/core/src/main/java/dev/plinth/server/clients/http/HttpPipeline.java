@@ -35,6 +35,7 @@ final class HttpPipeline {
                                 .setMaxChunkSize(CHUNK_MAX)
                                 .setAllowDuplicateContentLengths(true));
         HttpConnection connection = new HttpConnection(dispatcher, deadline::decoded);
+        // Count what these handlers keep toward the connection's memory.
         ConnectionMeter.include(
                 pipeline.channel(), () -> decoder.heldBytes() + connection.aheadBytes());
         pipeline.addLast(deadline, new BareLineFeeds(), decoder, connection);
@@ -42,7 +43,12 @@ final class HttpPipeline {
 
     static void http2(ChannelPipeline pipeline, RequestHandler requests) {
         // Pings are not limited, and the server sends none.
-        ConnectionSettings settings = new ConnectionSettings(STREAMS_MAX, 0, 0, 0);
+        ConnectionSettings settings =
+                new ConnectionSettings(
+                        STREAMS_MAX,
+                        /* pingPauseNanos= */ 0,
+                        /* silenceNanos= */ 0,
+                        /* pingResponseNanos= */ 0);
         pipeline.addLast(new ConnectionHandler(settings, requests));
     }
 }

@@ -5,20 +5,25 @@ import java.net.SocketAddress;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The response to an HTTP request: either a single {@link #respond}, or a stream. Any thread. */
+/**
+ * Sends the response to an HTTP request: either with a single {@link #respond}, or as a stream with
+ * {@link #begin}, any number of {@link #chunk}s, and {@link #finish}. Any thread.
+ */
 public interface HttpResponder {
     String TEXT = "text/plain; charset=utf-8";
 
     /** The address of the client; null if it is not known. */
     @Nullable SocketAddress client();
 
+    /** Sends a complete response. An empty {@code contentType} leaves out that header. */
     void respond(HttpResponseStatus status, String contentType, byte[] body);
 
     /** Starts a chunked response. */
     void begin(HttpResponseStatus status, String contentType);
 
     /**
-     * Tells the size of the next document, so that its parts can be sent as one chunk or frame.
+     * Announces the size of the next JSON document of a stream, so that its parts can be sent as
+     * one chunk or frame.
      *
      * @param isLine whether the last of its bytes is a line break
      */
@@ -34,6 +39,7 @@ public interface HttpResponder {
     /** Closes the connection, because a response has started but cannot be completed. */
     void cutOff();
 
+    /** Ends a response that {@link #begin} has started. */
     void finish();
 
     /** False if the connection already has enough unsent data. */
@@ -41,14 +47,21 @@ public interface HttpResponder {
 
     /**
      * Makes {@link #isWritable} false from now on whenever more than a little of this response is
-     * unsent. This does nothing if the connection's own limit counts that memory.
+     * unsent. The default does nothing, which suits a connection whose own limit counts that
+     * memory. HTTP/2 streams override it.
      */
     default void keepQueueShort() {}
 
-    /** Call this when the exchange accepts more of the body again. */
+    /**
+     * Resumes reading the request. Call this when its {@link Exchange} accepts more of the body
+     * again.
+     */
     void readOn();
 
-    /** Counts the bytes of all requests on the connection; null if it has one at a time. */
+    /**
+     * Returns a counter of the received bytes of all requests on the connection; null if the
+     * connection has only one request at a time.
+     */
     default @Nullable LongSupplier connectionBytes() {
         return null;
     }

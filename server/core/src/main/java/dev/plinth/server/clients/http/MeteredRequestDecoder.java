@@ -15,14 +15,19 @@ import java.util.List;
  * their size on the wire. Belongs to the event loop.
  */
 final class MeteredRequestDecoder extends HttpRequestDecoder {
-    /** The objects of a header, without its text. */
+    /** The estimated memory of one header's objects, without its text. */
     private static final int FIELD_BYTES = 160;
 
+    /** The estimated memory of one message's objects, without its headers. */
     private static final int MESSAGE_BYTES = 512;
 
+    /** The estimated memory of the request line and the headers that are being decoded. */
     private long headBytes;
 
-    /** The decoder's buffers never shrink, and a call may keep its headers. */
+    /**
+     * The highest value of {@link #headBytes} so far. It keeps counting, because the decoder's
+     * buffers never shrink, and a call may keep its headers.
+     */
     private long largestHeadBytes;
 
     MeteredRequestDecoder(HttpDecoderConfig config) {
@@ -38,10 +43,12 @@ final class MeteredRequestDecoder extends HttpRequestDecoder {
         return MESSAGE_BYTES + (long) FIELD_BYTES * fields;
     }
 
+    /** The estimated memory that this decoder and the headers of its requests keep. */
     long heldBytes() {
         return largestHeadBytes + internalBuffer().capacity();
     }
 
+    /** Counts a header. Netty calls this once for each of them. */
     @Override
     protected AsciiString splitHeaderName(byte[] line, int start, int length) {
         headBytes += FIELD_BYTES;
@@ -52,16 +59,17 @@ final class MeteredRequestDecoder extends HttpRequestDecoder {
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out)
             throws Exception {
         int start = in.readerIndex();
-        int known = out.size();
+        int earlierMessages = out.size();
         super.decode(ctx, in, out);
+        // Count all consumed bytes, and then subtract those that belong to a body.
         headBytes += in.readerIndex() - start;
-        for (int i = known; i < out.size(); i++) {
+        for (int i = earlierMessages; i < out.size(); i++) {
             if (out.get(i) instanceof HttpContent part) {
                 headBytes -= part.content().readableBytes();
             }
         }
         largestHeadBytes = Math.max(largestHeadBytes, headBytes);
-        if (out.size() > known) {
+        if (out.size() > earlierMessages) {
             headBytes = 0;
         }
     }

@@ -43,7 +43,8 @@ final class ResponseHead {
 
     static String date(Instant time) {
         String text = DateTimeFormatter.RFC_1123_DATE_TIME.format(time.atOffset(ZoneOffset.UTC));
-        // HTTP demands two digits for the day. A pattern would load the names of all locales.
+        // HTTP demands two digits for the day, but this formatter may write "Mon, 1 Jan". A
+        // formatter with our own pattern would load the names of all locales.
         return text.charAt(6) == ' ' ? text.substring(0, 5) + '0' + text.substring(5) : text;
     }
 }

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * Serves one plain HTTP request on an HTTP/2 stream, whose connection gRPC calls may share. It
  * passes the body to the request's {@link Exchange}, and writes the response.
  *
- * <p>If the request does not accept the body fast enough, HTTP/2's flow control stops the client.
+ * <p>If the exchange does not accept the body fast enough, HTTP/2's flow control stops the client.
  * If the client does not read the response, {@link #isWritable} returns false. All state belongs to
  * the event loop.
  */
@@ -42,6 +42,7 @@ final class SharedStream implements HttpResponder, StreamListener {
     /** The exchange gets the body in parts of at most this size, so that it can stop in between. */
     private static final int PART_BYTES_MAX = 16 << 10;
 
+    /** The stream's window is widened to at most this size for a long body. */
     private static final int EXPECTED_BYTES_MAX = 2 << 20;
 
     private final ServerStream stream;
@@ -54,6 +55,8 @@ final class SharedStream implements HttpResponder, StreamListener {
     private Exchange exchange = IgnoredBody.INSTANCE;
     private @Nullable Future<?> bodyDeadline;
     private boolean isHead;
+
+    /** Whether the request may never end by itself, like a watch. */
     private boolean mayBeEndless;
 
     /** The length of the body according to the headers; -1 if they do not tell. */
@@ -67,15 +70,17 @@ final class SharedStream implements HttpResponder, StreamListener {
     /** True while the client may send no more, because the exchange waits for memory. */
     private boolean isHeld;
 
-    /** Whether the client was allowed to send the rest of the body. */
-    private boolean isExpected;
+    /** Whether the stream's window has been widened for the rest of the body. */
+    private boolean isWindowWidened;
 
     private boolean hasBodyEnded;
 
     /** Whether the exchange was told that the body has ended. */
     private boolean hasToldEnd;
 
+    /** Whether the whole response has been written. */
     private boolean hasResponse;
+
     private boolean isClosed;
 
     private SharedStream(ServerStream stream) {
@@ -92,6 +97,7 @@ final class SharedStream implements HttpResponder, StreamListener {
             ServerStream stream, RequestHead head, HttpConnection.Dispatcher dispatcher)
             throws Http2Exception {
         HttpRequest request = request(stream.id(), head);
+        // Let the client finish sending its body even if the response comes first.
         stream.readAfterResponse();
         SharedStream shared = new SharedStream(stream);
         shared.dispatch(request, dispatcher);
@@ -109,7 +115,9 @@ final class SharedStream implements HttpResponder, StreamListener {
             if (headers.method() == null || headers.path() == null) {
                 throw new IllegalArgumentException("no method or path");
             }
-            HttpRequest request = HttpConversionUtil.toHttpRequest(streamId, headers, true);
+            HttpRequest request =
+                    HttpConversionUtil.toHttpRequest(
+                            streamId, headers, /* validateHttpHeaders= */ true);
             if (request.headers().contains(HttpHeaderNames.CONTENT_LENGTH)
                     && HttpUtil.getContentLength(request) < 0) {
                 throw new IllegalArgumentException("negative length");
@@ -130,10 +138,10 @@ final class SharedStream implements HttpResponder, StreamListener {
             return;
         }
         if (HttpUtil.is100ContinueExpected(request)) {
-            writeHeaders(head(HttpResponseStatus.CONTINUE), false);
+            writeHeaders(head(HttpResponseStatus.CONTINUE), /* isLast= */ false);
         }
         exchange = dispatcher.dispatch(request, this, loop, RemoteIdentity.of(stream.channel()));
-        awaitBody();
+        limitBodyPause();
     }
 
     @Override
@@ -152,7 +160,10 @@ final class SharedStream implements HttpResponder, StreamListener {
         drain();
     }
 
-    /** Copies the bytes, because a slice of one byte would keep a whole read in memory. */
+    /**
+     * Adds received bytes to {@link #ahead}. It copies them, because even a slice of one byte would
+     * keep the whole buffer of its read in memory.
+     */
     private void keep(ByteBuf bytes) {
         ByteBuf part = ahead.peekLast();
         if (part == null || part.readableBytes() + bytes.readableBytes() > PART_BYTES_MAX) {
@@ -162,6 +173,10 @@ final class SharedStream implements HttpResponder, StreamListener {
         part.writeBytes(bytes);
     }
 
+    /**
+     * Passes the received parts of the body to the exchange while it has room, and then the end of
+     * the body.
+     */
     private void drain() {
         if (isDraining || isClosed) {
             return;
@@ -177,40 +192,41 @@ final class SharedStream implements HttpResponder, StreamListener {
             } finally {
                 part.release();
             }
-            followWait();
+            adjustWindow();
+            // This lets the client send as many more bytes, unless the stream is held.
             stream.consumed(length);
         }
         if (isHeld) {
-            followWait();
+            adjustWindow();
         }
         isDraining = false;
         if (hasBodyEnded && !hasToldEnd && !isClosed && ahead.isEmpty()) {
             hasToldEnd = true;
             exchange.end();
         }
-        awaitBody();
+        limitBodyPause();
     }
 
     /**
      * Closes this stream's window while the exchange waits for memory, and widens it otherwise. The
-     * connection's window stays open. If a waiting request kept a part of that, the requests that
-     * it waits for might never arrive.
+     * connection's window stays open. If a waiting request used up a part of the connection's
+     * window, the requests whose memory it waits for might never arrive.
      */
-    private void followWait() {
+    private void adjustWindow() {
         boolean wasHeld = isHeld;
         isHeld = exchange.awaitsMemory();
         long missingBytes = declaredBytes - receivedBytes;
         if (isHeld) {
             stream.holdRequest();
-        } else if (wasHeld || (missingBytes > 0 && !isExpected && !exchange.takesStream())) {
+        } else if (wasHeld || (missingBytes > 0 && !isWindowWidened && !exchange.takesStream())) {
             // Through a narrow window, a long body would take many round trips.
-            isExpected = true;
+            isWindowWidened = true;
             stream.expect(Math.clamp(missingBytes, PART_BYTES_MAX, EXPECTED_BYTES_MAX));
         }
     }
 
     /** Limits how long the client may pause within the body. */
-    private void awaitBody() {
+    private void limitBodyPause() {
         if (!hasBodyEnded
                 && !isClosed
                 && !isHeld
@@ -221,6 +237,7 @@ final class SharedStream implements HttpResponder, StreamListener {
         }
     }
 
+    /** Cancels the deadline that {@link #limitBodyPause} has set. */
     private void endBodyPause() {
         Future<?> pending = bodyDeadline;
         if (pending != null) {
@@ -235,6 +252,10 @@ final class SharedStream implements HttpResponder, StreamListener {
         drain();
     }
 
+    /**
+     * Whether a connection that is being shut down should wait for this stream. It stops waiting
+     * for a call that may never end once quick calls have had their time.
+     */
     @Override
     public boolean isAwaited(boolean isLate) {
         return !(isLate && mayBeEndless);
@@ -261,18 +282,18 @@ final class SharedStream implements HttpResponder, StreamListener {
         onLoop(() -> {
             HttpResponse head = head(status, contentType);
             HttpUtil.setContentLength(head, body.length);
-            boolean isBare = isHead || body.length == 0;
+            boolean hasNoBody = isHead || body.length == 0;
             hasResponse = true;
-            writeHeaders(head, isBare);
-            if (!isBare) {
-                writeData(body, true);
+            writeHeaders(head, hasNoBody);
+            if (!hasNoBody) {
+                writeData(body, /* isLast= */ true);
             }
         });
     }
 
     @Override
     public void begin(HttpResponseStatus status, String contentType) {
-        onLoop(() -> writeHeaders(head(status, contentType), false));
+        onLoop(() -> writeHeaders(head(status, contentType), /* isLast= */ false));
     }
 
     private static HttpResponse head(HttpResponseStatus status) {
@@ -288,14 +309,14 @@ final class SharedStream implements HttpResponder, StreamListener {
 
     @Override
     public void chunk(byte[] bytes, boolean endsDocument) {
-        onLoop(() -> writeData(bytes, false));
+        onLoop(() -> writeData(bytes, /* isLast= */ false));
     }
 
     @Override
     public void finish() {
         onLoop(() -> {
             hasResponse = true;
-            writeData(new byte[0], true);
+            writeData(new byte[0], /* isLast= */ true);
         });
     }
 
@@ -340,7 +361,7 @@ final class SharedStream implements HttpResponder, StreamListener {
     private void writeHeaders(HttpResponse head, boolean isLast) {
         HeaderBlock.Builder block = HeaderBlock.headers(head.status().code());
         // This puts the names into lower case, and leaves out what only HTTP/1.1 may have.
-        HttpConversionUtil.toHttp2Headers(head.headers(), true)
+        HttpConversionUtil.toHttp2Headers(head.headers(), /* validateHeaders= */ true)
                 .forEach(header -> block.add(header.getKey(), header.getValue()));
         stream.writeHeaders(block.build(), isLast);
         stream.flush();
@@ -350,6 +371,7 @@ final class SharedStream implements HttpResponder, StreamListener {
         stream.write(Unpooled.wrappedBuffer(bytes));
         if (isLast) {
             stream.writeEnd();
+            // Count the unsent rest toward the connection's memory.
             stream.countResponse();
         }
         stream.flush();

@@ -40,10 +40,10 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     private static final int WHOLE_TEXT = 0x81;
 
     /**
-     * As the second byte of a frame, this value says that a length of two bytes follows. The next
-     * value says that one of eight bytes follows.
+     * As the second byte of a frame, this value says that a length of two bytes follows. The value
+     * 127 says that a length of eight bytes follows.
      */
-    private static final int SHORT_LENGTH = 126;
+    private static final int TWO_BYTE_LENGTH = 126;
 
     /** Buffers up to this size are those of ordinary reads, which every connection has. */
     private static final int USUAL_BUFFER_BYTES = 64 << 10;
@@ -51,12 +51,13 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     /** Collects each frame as a whole. */
     private static final class Frames extends WebSocket13FrameDecoder {
         Frames(int bytesMax) {
-            super(true, false, bytesMax);
+            super(/* expectMaskedFrames= */ true, /* allowExtensions= */ false, bytesMax);
         }
 
         /**
-         * The capacity of the decoder's buffer if it is unusually large; otherwise 0. A single byte
-         * of the next frame keeps the whole buffer of the last one.
+         * The capacity of the decoder's buffer if it is unusually large; otherwise 0. The capacity
+         * counts, not the content, because a single byte of the next frame keeps the whole buffer
+         * of the previous frame in memory.
          */
         int longBufferBytes() {
             int bytes = internalBuffer().capacity();
@@ -94,13 +95,16 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     /** The head of a frame was sent, but not its end. No other frame may come in between. */
     private boolean isWithinFrame;
 
-    /** The content of the last ping that arrived meanwhile. */
+    /**
+     * The content of the latest ping that is not answered yet, because it arrived while a frame was
+     * being sent.
+     */
     private byte @Nullable [] owedPong;
 
     /** The last read has ended, and the next one has not been requested. */
     private boolean isReadOwed;
 
-    /** What the exchange knows of the decoder's buffer. */
+    /** The size of the decoder's buffer that was last reported to the exchange. */
     private int reportedBytes;
 
     private WebSocketConnection(
@@ -113,6 +117,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
     /**
      * Accepts a valid handshake, and replaces the handlers that have read it.
      *
+     * @param before the context of the HTTP handler that has read the handshake
      * @param messageBytesMax maximum frame size
      */
     static void open(
@@ -127,14 +132,16 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
         before.writeAndFlush(WebSocketHandshake.response(request))
                 .addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
         ChannelPipeline pipeline = before.pipeline();
-        // It would take the first frame for the start of a request.
+        // HeaderDeadline would mistake the first frame for the start of a request.
         var _ = pipeline.remove(HeaderDeadline.class);
         String decoder = pipeline.context(HttpRequestDecoder.class).name();
-        pipeline.addBefore(decoder, null, new WebSocket13FrameEncoder(false));
-        pipeline.replace(before.handler(), null, connection);
+        pipeline.addBefore(
+                decoder, /* name= */ null, new WebSocket13FrameEncoder(/* maskPayload= */ false));
+        pipeline.replace(before.handler(), /* newName= */ null, connection);
         ConnectionMeter.include(before.channel(), connection.frames::shortBufferBytes);
         connection.begin();
-        pipeline.replace(decoder, null, connection.frames);
+        // The decoder is replaced last, because it may pass on frames that have arrived already.
+        pipeline.replace(decoder, /* newName= */ null, connection.frames);
         connection.context().read();
     }
 
@@ -184,7 +191,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
                     sendPong();
                 }
                 case CloseWebSocketFrame frame -> closedByClient(frame);
-                default -> {} // The end of the request, or an unexpected pong.
+                default -> {} // The end of the handshake request, or a pong.
             }
         } finally {
             ReferenceCountUtil.release(message);
@@ -205,9 +212,10 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
             return;
         }
         if (!isOver) {
+            // Echo the client's status code, which is the first two bytes.
             ByteBuf code =
                     frame.content().readRetainedSlice(Math.min(2, frame.content().readableBytes()));
-            send(new CloseWebSocketFrame(true, 0, code));
+            send(new CloseWebSocketFrame(/* finalFragment= */ true, /* rsv= */ 0, code));
         }
         finish();
     }
@@ -216,14 +224,17 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
         context().writeAndFlush(frameOrPart).addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
     }
 
+    /** Passes the content of a frame to the exchange. */
     private void document(ByteBuf bytes) {
         Exchange current = exchange;
         if (current == null || isOver) {
             return;
         }
-        report(0);
+        // The frame is complete, so its buffer is no longer charged.
+        reportBuffer(/* bufferBytes= */ 0);
         current.content(bytes);
-        // A web socket has no end of the body, so the request ends when more would be ignored.
+        // A web socket does not mark the end of a request, so the request ends when the exchange
+        // needs no more.
         if (!hasRequestEnded && !current.wantsMore()) {
             hasRequestEnded = true;
             current.end();
@@ -232,13 +243,17 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
 
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) {
-        report(frames.longBufferBytes());
-        dropLongFrame();
+        reportBuffer(frames.longBufferBytes());
+        closeIfLongFrameRemains();
         isReadOwed = true;
         readMore(ctx);
     }
 
-    private void report(int bufferBytes) {
+    /**
+     * Tells the exchange the size of the decoder's long buffer if that has changed, so that it can
+     * charge the buffer to its call.
+     */
+    private void reportBuffer(int bufferBytes) {
         Exchange current = exchange;
         if (current != null && bufferBytes != reportedBytes) {
             reportedBytes = bufferBytes;
@@ -250,7 +265,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
      * Closes the connection if the call is over and a long frame is still buffered. No call is
      * charged for that buffer any more, and a client that does not read could keep it for ever.
      */
-    private void dropLongFrame() {
+    private void closeIfLongFrameRemains() {
         if (isOver && frames.longBufferBytes() > 0) {
             cutOff();
         }
@@ -304,16 +319,21 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
 
     @Override
     public void respond(HttpResponseStatus status, String contentType, byte[] body) {
-        chunk(body, true);
+        chunk(body, /* endsDocument= */ true);
         finish();
     }
 
-    /** The handshake has already started the response. */
+    /** Does nothing, because the handshake has already started the response. */
     @Override
     public void begin(HttpResponseStatus status, String contentType) {}
 
+    /**
+     * Sends the head of a frame for the whole document. The parts from {@link #chunk} then follow
+     * as that frame's content.
+     */
     @Override
     public void announce(long documentBytes, boolean isLine) {
+        // The line break at the end is not sent.
         long length = isLine ? documentBytes - 1 : documentBytes;
         HttpConnection.onLoop(
                 context(),
@@ -324,12 +344,12 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
                     isWithinFrame = true;
 
                     ByteBuf head = Unpooled.buffer(2 + Long.BYTES).writeByte(WHOLE_TEXT);
-                    if (length < SHORT_LENGTH) {
+                    if (length < TWO_BYTE_LENGTH) {
                         head.writeByte((int) length);
                     } else if (length < 1 << Short.SIZE) {
-                        head.writeByte(SHORT_LENGTH).writeShort((int) length);
+                        head.writeByte(TWO_BYTE_LENGTH).writeShort((int) length);
                     } else {
-                        head.writeByte(SHORT_LENGTH + 1).writeLong(length);
+                        head.writeByte(TWO_BYTE_LENGTH + 1).writeLong(length);
                     }
                     send(head);
                 });
@@ -357,8 +377,8 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
         } else {
             send(
                     isWithinDocument
-                            ? new ContinuationWebSocketFrame(endsDocument, 0, text)
-                            : new TextWebSocketFrame(endsDocument, 0, text));
+                            ? new ContinuationWebSocketFrame(endsDocument, /* rsv= */ 0, text)
+                            : new TextWebSocketFrame(endsDocument, /* rsv= */ 0, text));
             isWithinDocument = !endsDocument;
         }
     }
@@ -380,7 +400,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
                         context()
                                 .writeAndFlush(Unpooled.EMPTY_BUFFER)
                                 .addListener(ChannelFutureListener.CLOSE);
-                        dropLongFrame();
+                        closeIfLongFrameRemains();
                     }
                 });
     }
@@ -390,7 +410,7 @@ final class WebSocketConnection extends ChannelInboundHandlerAdapter
         return context().channel().isWritable();
     }
 
-    /** The handshake has already sent all headers. */
+    /** Does nothing, because the handshake has already sent all headers. */
     @Override
     public void header(String name, String value) {}
 }

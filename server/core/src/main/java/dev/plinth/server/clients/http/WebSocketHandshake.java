@@ -32,16 +32,26 @@ final class WebSocketHandshake {
 
     static boolean isWanted(HttpRequest request) {
         HttpHeaders headers = request.headers();
-        return headers.containsValue(HttpHeaderNames.CONNECTION, HttpHeaderValues.UPGRADE, true)
-                && headers.containsValue(HttpHeaderNames.UPGRADE, HttpHeaderValues.WEBSOCKET, true);
+        return headers.containsValue(
+                        HttpHeaderNames.CONNECTION,
+                        HttpHeaderValues.UPGRADE,
+                        /* ignoreCase= */ true)
+                && headers.containsValue(
+                        HttpHeaderNames.UPGRADE,
+                        HttpHeaderValues.WEBSOCKET,
+                        /* ignoreCase= */ true);
     }
 
-    /** Why the request opens no socket; null if it does. */
+    /** The HTTP status with which an invalid handshake is refused; null if it is valid. */
     static @Nullable HttpResponseStatus refusal(HttpRequest request) {
         if (!request.method().equals(HttpMethod.GET)) {
             return HttpResponseStatus.METHOD_NOT_ALLOWED;
         }
-        return request.headers().containsValue(HttpHeaderNames.SEC_WEBSOCKET_VERSION, "13", false)
+        return request.headers()
+                                .containsValue(
+                                        HttpHeaderNames.SEC_WEBSOCKET_VERSION,
+                                        "13",
+                                        /* ignoreCase= */ false)
                         && !request.headers().get(HttpHeaderNames.SEC_WEBSOCKET_KEY, "").isEmpty()
                 ? null
                 : HttpResponseStatus.BAD_REQUEST;
@@ -62,6 +72,7 @@ final class WebSocketHandshake {
                 HttpVersion.HTTP_1_1, HttpResponseStatus.SWITCHING_PROTOCOLS, headers);
     }
 
+    /** The value of {@code Sec-WebSocket-Accept} for the client's key. */
     private static String proof(String key) {
         byte[] text =
                 (key + WebSocketServerHandshaker13.WEBSOCKET_13_ACCEPT_GUID).getBytes(ISO_8859_1);
@@ -77,7 +88,10 @@ final class WebSocketHandshake {
         return request.headers().get(HttpHeaderNames.SEC_WEBSOCKET_PROTOCOL, "");
     }
 
-    /** The call that the socket carries. Like in etcd, it is always a POST. */
+    /**
+     * Turns the handshake into the request of the call that the socket carries, with the token in
+     * its {@code Authorization} header. As in etcd, it is always a POST.
+     */
     static HttpRequest asCall(HttpRequest request) {
         HttpHeaders headers = request.headers().copy();
         String token = token(request);

@@ -9,8 +9,8 @@ import java.util.List;
 /**
  * Collects the bytes of a JSON document that is still arriving, for {@link JsonSplitter}. Only its
  * latest 4 KiB are on the heap, and the rest is in Netty's buffers. A long request may wait for its
- * turn, and would move to the garbage collector's old generation meanwhile. A flood of such
- * requests would then stop all keyspaces with full collections. Not thread-safe.
+ * turn, and on the heap it would move to the garbage collector's old generation meanwhile. A flood
+ * of such requests would then stop all keyspaces with full collections. Not thread-safe.
  */
 final class DocumentBuffer {
     private static final int PART_BYTES = JsonSplitter.SMALL_BYTES;
@@ -39,6 +39,7 @@ final class DocumentBuffer {
         }
     }
 
+    /** Makes room in {@code latest} for at least one byte, but not always for all wanted bytes. */
     private void makeRoom(int wanted) {
         if (latestBytes == PART_BYTES) {
             fullParts.add(ByteBufAllocator.DEFAULT.ioBuffer(PART_BYTES).writeBytes(latest));
@@ -61,7 +62,10 @@ final class DocumentBuffer {
         return all;
     }
 
-    /** The owner must end with this or with {@link #take}, or the native memory stays in use. */
+    /**
+     * Discards all bytes. The owner's last call must be this method or {@link #take}, or the native
+     * memory stays in use.
+     */
     void clear() {
         fullParts.forEach(ByteBuf::release);
         fullParts.clear();

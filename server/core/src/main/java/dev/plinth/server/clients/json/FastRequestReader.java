@@ -19,16 +19,22 @@ import org.jspecify.annotations.Nullable;
  * one of the forms that clients usually write. Protobuf's library builds a tree of strings first,
  * which takes several times the time and the memory.
  *
- * <p>It reports no errors, but gives up on them and on rare forms such as {@code 1e3}. So the
- * library alone decides what is valid, and words the messages.
+ * <p>This reader reports no errors. It gives up on invalid documents and on rare forms such as
+ * {@code 1e3}. So the library alone decides what is valid, and words the messages.
  */
 final class FastRequestReader {
-    /** Below the limits of the library, which must see a document that exceeds them. */
+    /**
+     * The deepest nesting. It is below the library's limits, so a document that exceeds those is
+     * left to the library.
+     */
     private static final int DEPTH_MAX = 64;
 
     private static final int HEX_DIGITS = 4;
 
-    /** Enough for 64 bits. The library refuses some longer numbers even in unknown fields. */
+    /**
+     * This length is enough for 64 bits. The library refuses some longer numbers even in unknown
+     * fields.
+     */
     private static final int INTEGER_CHARS_MAX = 20;
 
     /** Thrown to give up on a document. It has no stack trace, because nobody sees it. */
@@ -67,11 +73,12 @@ final class FastRequestReader {
     }
 
     private Message message(Message.Builder builder) throws UnusualException {
+        // Has one bit for each field index, to detect a field that appears twice.
         long seen = 0;
         open('{');
         while (hasMore()) {
             FieldDescriptor field = JsonDuplicates.field(builder.getDescriptorForType(), text());
-            require(takes(':'));
+            require(tryConsume(':'));
             if (field == null) {
                 skipValue();
                 continue;
@@ -80,6 +87,7 @@ final class FastRequestReader {
             require(field.getIndex() < Long.SIZE && (seen & bit) == 0);
             seen |= bit;
             if (peek() == 'n') {
+                // The value null leaves the field unset.
                 skipLiteral();
             } else {
                 set(builder, field);
@@ -132,9 +140,9 @@ final class FastRequestReader {
         return constant;
     }
 
-    /** The digits and the sign of a whole number, which may be in quotes. */
+    /** Consumes a whole number, which may be in quotes, and returns its sign and digits. */
     private String integer() throws UnusualException {
-        boolean isQuoted = takes('"');
+        boolean isQuoted = tryConsume('"');
         int from = at;
         int digits = json[at] == '-' ? at + 1 : at;
         at = digits;
@@ -142,8 +150,13 @@ final class FastRequestReader {
             at++;
         }
         int length = at - from;
+        // Give up on a number without digits, a very long one, and one with a leading zero.
         require(at > digits && length <= INTEGER_CHARS_MAX && (json[digits] != '0' || length == 1));
-        require(isQuoted ? json[at++] == '"' : json[at] <= ' ' || json[at] == ',' || isClosed());
+        // The number must end here, without a fraction or an exponent.
+        require(
+                isQuoted
+                        ? json[at++] == '"'
+                        : json[at] <= ' ' || json[at] == ',' || isAtClosingBracket());
         return new String(json, from, length, ISO_8859_1);
     }
 
@@ -161,14 +174,17 @@ final class FastRequestReader {
         try {
             decoded = Base64.getDecoder().decode(base64);
         } catch (IllegalArgumentException _) {
-            // The decoder has left the position where it was.
+            // Try the URL-safe alphabet. The failed decoder has not moved the buffer's position.
             decoded = Base64.getUrlDecoder().decode(base64);
         }
         return UnsafeByteOperations.unsafeWrap(
                 decoded.array(), decoded.arrayOffset(), decoded.limit());
     }
 
-    /** Some encoders escape slashes, plus signs or the padding, and some break the lines. */
+    /**
+     * Returns a range of base64 text with its escape sequences resolved and its line breaks
+     * removed. Some encoders escape slashes, plus signs or the padding, and some break the lines.
+     */
     private ByteBuffer unescaped(int from, int to) throws UnusualException {
         ByteBuffer base64 = ByteBuffer.allocate(to - from);
         int breaks = 0;
@@ -188,10 +204,12 @@ final class FastRequestReader {
         }
         int length = base64.flip().limit();
         boolean isPadded = length > 0 && base64.get(length - 1) == '=';
+        // As in JsonLineBreaks, the line breaks count toward the length of padded text.
         require(!isPadded || (length + breaks) % JsonLineBreaks.GROUP == 0);
         return base64;
     }
 
+    /** Returns the ASCII character of the escape sequence whose backslash is at this index. */
     private int meaningOf(int escape) throws UnusualException {
         int meant =
                 switch (json[escape + 1]) {
@@ -215,7 +233,7 @@ final class FastRequestReader {
                 open((char) json[at]);
                 while (hasMore()) {
                     skipValue();
-                    if (takes(':')) {
+                    if (tryConsume(':')) {
                         skipValue();
                     }
                 }
@@ -225,12 +243,13 @@ final class FastRequestReader {
     }
 
     private void skipLiteral() {
+        // "null" is as long as "true".
         at += json[at] == 'f' ? "false".length() : "true".length();
     }
 
     /** Moves past a string, and returns the index after its opening quote. */
     private int skipString() throws UnusualException {
-        require(takes('"'));
+        require(tryConsume('"'));
         int from = at;
         at = JsonStringScanner.end(json, at, json.length);
         hasEscapes = json[at] == '\\';
@@ -243,12 +262,15 @@ final class FastRequestReader {
 
     private void open(char bracket) throws UnusualException {
         depth++;
-        require(takes(bracket) && depth <= DEPTH_MAX);
+        require(tryConsume(bracket) && depth <= DEPTH_MAX);
     }
 
-    /** Moves to the next member or element, or beyond the closing bracket. */
+    /**
+     * Moves to the next member or element and returns true, or moves past the closing bracket and
+     * returns false.
+     */
     private boolean hasMore() {
-        if (takes(',') || !isClosed()) {
+        if (tryConsume(',') || !isAtClosingBracket()) {
             return true;
         }
         at++;
@@ -256,7 +278,7 @@ final class FastRequestReader {
         return false;
     }
 
-    private boolean isClosed() {
+    private boolean isAtClosingBracket() {
         return json[at] == '}' || json[at] == ']';
     }
 
@@ -264,7 +286,7 @@ final class FastRequestReader {
      * Skips whitespace, and consumes the next character if it is the expected one. Returns whether
      * it was.
      */
-    private boolean takes(char expected) {
+    private boolean tryConsume(char expected) {
         boolean isThere = peek() == expected;
         if (isThere) {
             at++;

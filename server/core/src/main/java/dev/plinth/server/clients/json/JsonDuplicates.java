@@ -20,9 +20,11 @@ final class JsonDuplicates {
     private JsonDuplicates() {}
 
     /**
+     * Checks the fields of a document against a message type, and those of its nested messages.
+     *
      * @param document valid JSON
-     * @throws JsonSyntaxException if there is such a field, or the nesting is too deep for {@link
-     *     JsonReader}
+     * @throws JsonSyntaxException if a field appears twice or has the wrong JSON type, or the
+     *     nesting is too deep for {@link JsonReader}
      */
     static void check(String document, Descriptor message) throws JsonSyntaxException {
         try (JsonReader in = new JsonReader(new StringReader(document))) {
@@ -88,6 +90,7 @@ final class JsonDuplicates {
                 switch (field.getJavaType()) {
                     case STRING, BYTE_STRING -> JsonToken.STRING;
                     case BOOLEAN -> JsonToken.BOOLEAN;
+                    // For numbers and enums, any token passes this check.
                     default -> token;
                 };
         if (token != wanted && token != JsonToken.NULL) {
@@ -100,7 +103,7 @@ final class JsonDuplicates {
         in.skipValue();
     }
 
-    /** Finds a field by either of its names. */
+    /** Finds a field by its name in the schema or by its JSON name in lowerCamelCase. */
     static @Nullable FieldDescriptor field(Descriptor message, String name) {
         for (FieldDescriptor field : message.getFields()) {
             if (field.getName().equals(name) || field.getJsonName().equals(name)) {

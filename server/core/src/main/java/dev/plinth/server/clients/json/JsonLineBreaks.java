@@ -15,6 +15,7 @@ import java.util.regex.Pattern;
  * protobuf's Java library rejects them.
  */
 final class JsonLineBreaks {
+    /** Matches the JSON escape sequences for a carriage return and a line feed. */
     private static final Pattern BREAK = Pattern.compile("\\\\(?:[rn]|u000[aAdD])");
 
     /** Padded base64 consists of groups of this size. Go includes the line breaks in the count. */
@@ -23,7 +24,7 @@ final class JsonLineBreaks {
     private JsonLineBreaks() {}
 
     /**
-     * The document. It only changes if a bytes field contains line breaks.
+     * Returns the document without the line breaks in the values of its bytes fields.
      *
      * @param document valid JSON
      */
@@ -32,30 +33,30 @@ final class JsonLineBreaks {
             return document;
         }
         JsonElement root = JsonParser.parseString(document);
-        message(root, message);
+        removeFromMessage(root, message);
         return root.toString();
     }
 
-    private static void message(JsonElement element, Descriptor message) {
+    private static void removeFromMessage(JsonElement element, Descriptor message) {
         if (!element.isJsonObject()) {
             return;
         }
         for (Map.Entry<String, JsonElement> entry : element.getAsJsonObject().entrySet()) {
             FieldDescriptor field = JsonDuplicates.field(message, entry.getKey());
             if (field != null) {
-                entry.setValue(value(entry.getValue(), field));
+                entry.setValue(removeFromValue(entry.getValue(), field));
             }
         }
     }
 
-    private static JsonElement value(JsonElement element, FieldDescriptor field) {
+    private static JsonElement removeFromValue(JsonElement element, FieldDescriptor field) {
         if (element instanceof JsonArray array) {
             for (int i = 0; i < array.size(); i++) {
-                array.set(i, value(array.get(i), field));
+                array.set(i, removeFromValue(array.get(i), field));
             }
         } else if (element instanceof JsonObject
                 && field.getJavaType() == FieldDescriptor.JavaType.MESSAGE) {
-            message(element, field.getMessageType());
+            removeFromMessage(element, field.getMessageType());
         } else if (element instanceof JsonPrimitive primitive
                 && primitive.isString()
                 && field.getType() == FieldDescriptor.Type.BYTES) {
@@ -64,7 +65,9 @@ final class JsonLineBreaks {
         return element;
     }
 
-    /** Text that Go rejects keeps its line breaks, so that the parser rejects it too. */
+    /**
+     * Removes the line breaks. Text that Go rejects keeps them, so that the parser rejects it too.
+     */
     private static String joined(String base64) {
         boolean isRefusedByGo = base64.length() % GROUP != 0 && base64.indexOf('=') >= 0;
         return isRefusedByGo ? base64 : base64.replace("\r", "").replace("\n", "");

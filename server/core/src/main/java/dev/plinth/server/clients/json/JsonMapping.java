@@ -25,14 +25,17 @@ public final class JsonMapping {
     }
 
     /**
-     * Parses such a document, optionally by the more lenient rules of etcd 3.5.
+     * Parses a document that a {@link JsonSplitter} has passed on, optionally by the more lenient
+     * rules of etcd 3.5.
      *
-     * @param isLenient whether to take what only etcd 3.5 takes; only asked for unusual requests
+     * @param isLenient says whether to accept what only etcd 3.5 accepts; called only after the
+     *     strict rules have rejected the document
      */
     public static Message parse(byte[] document, Message prototype, BooleanSupplier isLenient)
             throws JsonSyntaxException {
-        boolean isOwn = prototype instanceof StringValue;
-        Message usual = isOwn ? null : FastRequestReader.read(document, prototype);
+        // Plinth's own methods take the whole document as one StringValue.
+        boolean isOwnMethod = prototype instanceof StringValue;
+        Message usual = isOwnMethod ? null : FastRequestReader.read(document, prototype);
         if (usual != null) {
             return usual;
         }
@@ -48,7 +51,10 @@ public final class JsonMapping {
         }
     }
 
-    /** Parses any text. This is much slower. */
+    /**
+     * Parses text that need not have passed a {@link JsonSplitter}. It uses protobuf's parser,
+     * which is much slower than {@link FastRequestReader}.
+     */
     public static Message parse(String document, Message prototype) throws JsonSyntaxException {
         if (prototype instanceof StringValue) {
             // Plinth's own methods take the document itself.
@@ -65,7 +71,7 @@ public final class JsonMapping {
         return builder.build();
     }
 
-    /** The body of an error response: code, then text. */
+    /** Returns the JSON body of an error response, with the status's code and description. */
     public static String error(Status status) {
         String description = status.getDescription();
         return "{\"code\":"

@@ -68,6 +68,7 @@ final class JsonPieces {
         for (int at = 0; at < count; at += BASE64_PART_BYTES) {
             int part = Math.min(count - at, BASE64_PART_BYTES);
             int from = offset + at;
+            // Base64 turns each group of up to three bytes into four characters.
             int size = (part + 2) / 3 * 4;
             if (encoded.length < size) {
                 encoded = new byte[size];
@@ -90,7 +91,7 @@ final class JsonPieces {
         }
     }
 
-    /** Passes on the rest. */
+    /** Passes the bytes collected so far to the consumer, if there are any. */
     void flush() {
         if (length > 0) {
             byte[] full = piece;

@@ -21,9 +21,9 @@ import java.util.Locale;
  * schema, 64-bit numbers are strings, bytes are in base64, and zeros are omitted.
  *
  * <p>It creates no message objects, and writes messages and values in parts if they arrive in
- * parts. So a response of any length only needs a few bytes of memory, and produces one copy of
- * each key and value as garbage. The message must be canonical, with all elements of a repeated
- * field together; everything that this server produces is. Not thread-safe.
+ * parts. So a response of any length needs little memory at any one time. Its garbage is one copy
+ * of each key and value. The message must be canonical, with all elements of a repeated field
+ * together; all messages of this server are canonical. Not thread-safe.
  */
 final class JsonResponseWriter extends OutputStream {
     private static final int DEPTH_MAX = 100;
@@ -46,7 +46,10 @@ final class JsonResponseWriter extends OutputStream {
     /** Remaining bytes of the {@code bytes} field that is being written; 0 if there is none. */
     private int valueBytesLeft;
 
-    /** The start of an incomplete field, or one or two bytes of a value. */
+    /**
+     * Input that cannot be converted yet: the start of an incomplete field, or one or two bytes of
+     * a value, which do not fill a base64 group.
+     */
     private byte[] held = new byte[HELD_STEP_BYTES];
 
     private int heldBytes;
@@ -60,8 +63,10 @@ final class JsonResponseWriter extends OutputStream {
 
         boolean hasFields;
 
-        /** The repeated field whose elements are being written; 0 if there is none. */
-        int array;
+        /**
+         * The number of the repeated field whose elements are being written; 0 if there is none.
+         */
+        int arrayFieldNumber;
 
         Open(JsonShape shape, long bytesLeft) {
             this.shape = shape;
@@ -72,7 +77,8 @@ final class JsonResponseWriter extends OutputStream {
     JsonResponseWriter(JsonShape.Shapes shapes, Descriptor message, JsonPieces out) {
         this.shapes = shapes;
         this.out = out;
-        messages.push(new Open(shapes.of(message), Long.MAX_VALUE));
+        // The size of the outermost message is unknown, so only end() ends it.
+        messages.push(new Open(shapes.of(message), /* bytesLeft= */ Long.MAX_VALUE));
         out.put('{');
     }
 
@@ -86,7 +92,8 @@ final class JsonResponseWriter extends OutputStream {
         int at = offset;
         int end = offset + length;
         while (heldBytes > 0 && at < end) {
-            // Completes what was held, and no more: the rest is read directly from the caller.
+            // Copy only small steps until the held bytes are used up. The rest is read directly
+            // from the caller's array.
             int step = valueBytesLeft > 0 ? BASE64_GROUP - heldBytes : HELD_STEP_BYTES;
             int part = Math.min(step, end - at);
             hold(bytes, at, part);
@@ -112,9 +119,9 @@ final class JsonResponseWriter extends OutputStream {
     }
 
     /**
-     * Call this at the end of the message.
+     * Closes the JSON object. Call this after the last byte of the message.
      *
-     * @throws IOException if it ends in the middle of a field
+     * @throws IOException if the message ends in the middle of a field
      */
     void end() throws IOException {
         endMessages();
@@ -140,7 +147,7 @@ final class JsonResponseWriter extends OutputStream {
 
     /**
      * Converts as much of the input as possible. Returns how many of its bytes were consumed, as
-     * the three methods below do.
+     * {@link #takeValue}, {@link #takeFields} and {@link #beginField} do.
      */
     private int take(byte[] bytes, int offset, int length) throws IOException {
         int taken = 0;
@@ -181,12 +188,16 @@ final class JsonResponseWriter extends OutputStream {
         if (whole == 0) {
             return beginField(bytes, offset, present, message);
         }
-        fields(CodedInputStream.newInstance(bytes, offset, whole), message, messages.size() - 1);
+        writeFields(
+                CodedInputStream.newInstance(bytes, offset, whole), message, messages.size() - 1);
         message.bytesLeft -= whole;
         return whole;
     }
 
-    /** Starts an incomplete message or value. Returns 0 for any other field. */
+    /**
+     * Writes the start of a nested message or a bytes field whose content has not fully arrived.
+     * Returns 0 for any other field, and while the tag or the length is incomplete.
+     */
     private int beginField(byte[] bytes, int offset, int length, Open message) throws IOException {
         int tagBytes = varintSize(bytes, offset, length);
         int sizeBytes = varintSize(bytes, offset + tagBytes, length - tagBytes);
@@ -214,7 +225,7 @@ final class JsonResponseWriter extends OutputStream {
                             message.bytesLeft - head));
         }
         message.bytesLeft -= head + size;
-        begin(message, field);
+        beginValue(message, field);
         if (field.type() == FieldDescriptor.Type.BYTES) {
             out.put('"');
             valueBytesLeft = size;
@@ -261,6 +272,7 @@ final class JsonResponseWriter extends OutputStream {
     /** Size of a varint in bytes; 0 if it is incomplete. */
     private static int varintSize(byte[] bytes, int offset, int length) throws IOException {
         for (int i = 0; i < length; i++) {
+            // Only the last byte of a varint has its highest bit clear.
             if (bytes[offset + i] >= 0) {
                 return i + 1;
             }
@@ -271,7 +283,7 @@ final class JsonResponseWriter extends OutputStream {
         return 0;
     }
 
-    private void fields(CodedInputStream in, Open open, int depth) throws IOException {
+    private void writeFields(CodedInputStream in, Open open, int depth) throws IOException {
         if (depth > DEPTH_MAX) {
             throw new IOException(
                     String.format(Locale.ROOT, "a message of more than %d levels", DEPTH_MAX));
@@ -285,32 +297,33 @@ final class JsonResponseWriter extends OutputStream {
             } else if (field.isPacked(wireType)) {
                 int outer = in.pushLimit(in.readRawVarint32());
                 while (!in.isAtEnd()) {
-                    value(in, open, field, depth);
+                    writeValue(in, open, field, depth);
                 }
                 in.popLimit(outer);
             } else {
-                value(in, open, field, depth);
+                writeValue(in, open, field, depth);
             }
             tag = in.readTag();
         }
     }
 
-    private void value(CodedInputStream in, Open open, Field field, int depth) throws IOException {
+    private void writeValue(CodedInputStream in, Open open, Field field, int depth)
+            throws IOException {
         switch (field.type()) {
             case MESSAGE -> {
-                begin(open, field);
+                beginValue(open, field);
                 out.put('{');
                 int size = in.readRawVarint32();
                 Open nested = new Open(shapes.of(field.descriptor().getMessageType()), size);
                 int outer = in.pushLimit(size);
-                fields(in, nested, depth + 1);
+                writeFields(in, nested, depth + 1);
                 in.popLimit(outer);
                 end(nested);
             }
             case BYTES -> {
                 byte[] bytes = in.readByteArray();
                 if (bytes.length > 0 || !field.omitsZero()) {
-                    begin(open, field);
+                    beginValue(open, field);
                     out.put('"');
                     out.putBase64(bytes, 0, bytes.length);
                     out.put('"');
@@ -319,22 +332,23 @@ final class JsonResponseWriter extends OutputStream {
             case STRING -> {
                 String text = in.readStringRequireUtf8();
                 if (!text.isEmpty() || !field.omitsZero()) {
-                    begin(open, field);
+                    beginValue(open, field);
                     out.put(JsonStrings.quote(text).getBytes(UTF_8));
                 }
             }
             default -> {
-                long number = number(in, field.type());
+                long number = readNumber(in, field.type());
                 if (number != 0 || !field.omitsZero()) {
-                    begin(open, field);
-                    number(number, field);
+                    beginValue(open, field);
+                    writeNumber(number, field);
                 }
             }
         }
     }
 
-    private void begin(Open open, Field field) {
-        if (field.isRepeated() && open.array == field.number()) {
+    /** Writes what precedes a value: a comma within an array, or else the field's name. */
+    private void beginValue(Open open, Field field) {
+        if (field.isRepeated() && open.arrayFieldNumber == field.number()) {
             out.put(',');
             return;
         }
@@ -346,18 +360,19 @@ final class JsonResponseWriter extends OutputStream {
         out.put(field.name());
         if (field.isRepeated()) {
             out.put('[');
-            open.array = field.number();
+            open.arrayFieldNumber = field.number();
         }
     }
 
     private void endArray(Open open) {
-        if (open.array != 0) {
+        if (open.arrayFieldNumber != 0) {
             out.put(']');
-            open.array = 0;
+            open.arrayFieldNumber = 0;
         }
     }
 
-    private static long number(CodedInputStream in, FieldDescriptor.Type type) throws IOException {
+    private static long readNumber(CodedInputStream in, FieldDescriptor.Type type)
+            throws IOException {
         return switch (type) {
             case INT64, UINT64 -> in.readRawVarint64();
             case SINT64 -> in.readSInt64();
@@ -372,7 +387,7 @@ final class JsonResponseWriter extends OutputStream {
         };
     }
 
-    private void number(long number, Field field) {
+    private void writeNumber(long number, Field field) {
         switch (field.type()) {
             case BOOL -> out.put(number != 0 ? TRUE : FALSE);
             case ENUM -> {

@@ -13,12 +13,13 @@ import java.util.function.Consumer;
 /**
  * Converts the responses of a method to JSON, directly from their encoded form. Immutable.
  *
+ * @param message the type of the responses
  * @param isStream whether there are several responses, one per line, as {@code {"result":…}}
- * @param shapes the structures of the messages
+ * @param shapes the cached tables of each message type's fields
  */
 public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shapes shapes) {
-    private static final String BEFORE = "{\"result\":";
-    private static final String BEHIND = "}\n";
+    private static final String STREAM_PREFIX = "{\"result\":";
+    private static final String STREAM_SUFFIX = "}\n";
 
     /** How many bytes to convert before waiting again until the connection has room. */
     private static final int PACED_BYTES = 64 << 10;
@@ -43,18 +44,22 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
         return json;
     }
 
-    /** Plinth's own methods return JSON already. */
+    /**
+     * Whether the response is a string that already contains JSON, as those of Plinth's own methods
+     * are.
+     */
     private boolean isDocument() {
         return message.getFullName().equals("google.protobuf.StringValue");
     }
 
     /**
-     * The size of what {@link #write} makes of a response. This converts it once more, because
-     * keeping the result would double what a slow receiver holds.
+     * Returns the number of JSON bytes that {@link #write} produces for a response. It converts the
+     * response only to count them, because keeping the result would double the memory that a slow
+     * receiver holds.
      */
     public long size(byte[] encoded) throws IOException {
         long[] bytes = {0};
-        write(encoded, () -> true, piece -> bytes[0] += piece.length);
+        write(encoded, /* pace= */ () -> true, piece -> bytes[0] += piece.length);
         return bytes[0];
     }
 
@@ -99,16 +104,16 @@ public record JsonResponses(Descriptor message, boolean isStream, JsonShape.Shap
 
     private void write(int encodedBytes, Consumer<byte[]> pieces, Source source)
             throws IOException {
-        // Base64 turns three bytes into four, and there are names too.
+        // Base64 turns three bytes into four, and the field names need room too.
         JsonPieces out = new JsonPieces(pieces, encodedBytes + encodedBytes / 2);
         if (isStream) {
-            out.putAscii(BEFORE);
+            out.putAscii(STREAM_PREFIX);
         }
         JsonResponseWriter json = new JsonResponseWriter(shapes, message, out);
         source.writeTo(json);
         json.end();
         if (isStream) {
-            out.putAscii(BEHIND);
+            out.putAscii(STREAM_SUFFIX);
         }
         out.flush();
     }

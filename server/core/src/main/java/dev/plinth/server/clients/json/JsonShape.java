@@ -18,9 +18,9 @@ public final class JsonShape {
     private final Field[] fields;
 
     /**
-     * A field.
+     * Describes one field of the message type.
      *
-     * @param name in quotes and followed by a colon
+     * @param name the field's name in UTF-8, in quotes and followed by a colon
      * @param descriptor provides its type, and whether to include it if it is zero
      */
     record Field(int number, byte[] name, boolean isRepeated, FieldDescriptor descriptor) {
@@ -45,11 +45,13 @@ public final class JsonShape {
         }
     }
 
-    /** A cache with the shape of each message type that was used so far. Any thread. */
+    /** A cache with the shape of each message type that was used so far. Thread-safe. */
     public static final class Shapes {
         private final Map<Descriptor, JsonShape> known = new ConcurrentHashMap<>();
 
         /**
+         * Returns the shape of a message type, and creates it at the first use.
+         *
          * @throws IllegalArgumentException if the message has a type of field that etcd's API never
          *     uses: a map or a floating-point number
          */

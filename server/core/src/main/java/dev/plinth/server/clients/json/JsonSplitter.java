@@ -10,9 +10,10 @@ import java.util.function.Consumer;
  * Splits a body into its JSON documents as the bytes arrive, and rejects invalid JSON.
  *
  * <p>This is a pushdown automaton on bytes: one state, and a stack with an entry for each open
- * bracket, limited in depth. It keeps the current document in memory, so that has a size limit too.
- * The number of its values is limited because the parser needs over 100 bytes for each, even for
- * one of three bytes. Its owner must call {@link #discard} in the end. Not thread-safe.
+ * bracket, limited in depth. It keeps the current document in memory, so a document's size is
+ * limited too. The number of its values is limited because protobuf's parser needs over 100 bytes
+ * for each value, even for a value of three bytes. The splitter's owner must call {@link #discard}
+ * in the end. Not thread-safe.
  */
 public final class JsonSplitter {
     /** A document up to this size needs no memory besides that of the splitter. */
@@ -20,6 +21,10 @@ public final class JsonSplitter {
 
     private static final int DEPTH_MAX = 1000;
 
+    /**
+     * Says what the next byte may be. A member is a key with its value in an object, and an element
+     * is a value in an array.
+     */
     private enum State {
         VALUE,
         FIRST_ELEMENT,
@@ -39,7 +44,13 @@ public final class JsonSplitter {
     private final long valuesMax;
     private final Consumer<byte[]> documents;
     private final DocumentBuffer document = new DocumentBuffer();
+
+    /**
+     * The stack of open brackets: the bit at each depth is set for an object, and clear for an
+     * array.
+     */
     private final BitSet inObject = new BitSet();
+
     private int depth;
     private int values;
     private State state = State.VALUE;
@@ -53,7 +64,7 @@ public final class JsonSplitter {
     /** Whether a complete document is passed on only at {@link #end}; see {@link #feedFirst}. */
     private boolean keepsUntilEnd;
 
-    /** Whether a complete document is waiting for that. */
+    /** Whether a complete document is waiting for {@link #end}. */
     private boolean isKept;
 
     public JsonSplitter(int documentBytesMax, long valuesMax, Consumer<byte[]> documents) {
@@ -62,13 +73,14 @@ public final class JsonSplitter {
         this.documents = documents;
     }
 
+    /** Adds bytes of the body, and passes on each document that they complete. */
     public void feed(ByteBuf bytes) throws JsonSyntaxException {
         feed(bytes, /* onlyFirst= */ false);
     }
 
     /**
-     * Adds bytes up to the end of the first document. Whatever follows does not matter. The
-     * document stays here until {@link #end}, because its request may still have to wait.
+     * Adds bytes up to the end of the first document. Whatever follows is ignored. The document
+     * stays here until {@link #end}, because its request may still have to wait.
      */
     public void feedFirst(ByteBuf bytes) throws JsonSyntaxException {
         keepsUntilEnd = true;
@@ -95,7 +107,7 @@ public final class JsonSplitter {
         return document.size();
     }
 
-    /** Forgets that document, and frees its memory. */
+    /** Forgets the current document, and frees its memory. */
     public void discard() {
         document.clear();
         state = State.VALUE;
@@ -122,8 +134,12 @@ public final class JsonSplitter {
         }
     }
 
-    /** Returns how many bytes it has taken. */
+    /**
+     * Consumes a run of ordinary bytes within a string, or else a single byte. Returns how many
+     * bytes it has consumed.
+     */
     private int feedSome(byte[] part, int from, int end) throws JsonSyntaxException {
+        // Outside a string the room is 0, so the scan finds no run.
         int room = state == State.STRING ? documentBytesMax - document.size() : 0;
         int at = JsonStringScanner.end(part, from, from + Math.min(end - from, room));
         if (at == from) {
@@ -220,8 +236,8 @@ public final class JsonSplitter {
             throw new JsonSyntaxException("document with more than " + valuesMax + " values");
         }
         switch (c) {
-            case '{' -> push(true, State.FIRST_KEY);
-            case '[' -> push(false, State.FIRST_ELEMENT);
+            case '{' -> push(/* isObject= */ true, State.FIRST_KEY);
+            case '[' -> push(/* isObject= */ false, State.FIRST_ELEMENT);
             case '"' -> {
                 state = State.STRING;
                 stringIsKey = false;
@@ -291,11 +307,11 @@ public final class JsonSplitter {
         }
     }
 
-    private void push(boolean object, State next) throws JsonSyntaxException {
+    private void push(boolean isObject, State next) throws JsonSyntaxException {
         if (depth == DEPTH_MAX) {
             throw new JsonSyntaxException("exceeded max depth");
         }
-        inObject.set(depth, object);
+        inObject.set(depth, isObject);
         depth++;
         state = next;
     }
@@ -315,7 +331,8 @@ public final class JsonSplitter {
 
     private void complete() throws JsonSyntaxException {
         hasCompleted = true;
-        // A number ends at a byte that is no part of it, and that would be added next.
+        // A document that is only a number is never kept: the byte that has ended it is fed next,
+        // and would be appended to it.
         isKept = keepsUntilEnd && state != State.NUMBER;
         if (!isKept) {
             passOn();

@@ -4,7 +4,10 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
-/** Skips the ordinary bytes of a JSON string, eight at a time. Most of a long body is base64. */
+/**
+ * Skips the ordinary bytes of a JSON string, eight at a time. That pays off because a long request
+ * consists mostly of base64 strings.
+ */
 final class JsonStringScanner {
     private static final VarHandle WORDS =
             MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
@@ -13,7 +16,10 @@ final class JsonStringScanner {
 
     private JsonStringScanner() {}
 
-    /** The index of the first quote, backslash or control character; {@code to} without one. */
+    /**
+     * Returns the index of the first quote, backslash or control character in the range, or {@code
+     * to} if there is none.
+     */
     static int end(byte[] bytes, int from, int to) {
         int at = from;
         while (to - at >= Long.BYTES && isPlain((long) WORDS.get(bytes, at))) {
@@ -28,7 +34,8 @@ final class JsonStringScanner {
     /**
      * Whether eight bytes contain no quote, backslash or control character. The XOR turns the
      * wanted character into 0. A byte that is less than what is subtracted from it borrows, which
-     * sets its highest bit.
+     * sets its highest bit. The AND with {@code ~word} ignores bytes whose highest bit was already
+     * set.
      */
     private static boolean isPlain(long word) {
         long quotes = (word ^ (EACH_BYTE * '"')) - EACH_BYTE;

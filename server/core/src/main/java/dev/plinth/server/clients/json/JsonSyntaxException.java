@@ -5,6 +5,10 @@ public final class JsonSyntaxException extends Exception {
     private static final long serialVersionUID = 1L;
 
     JsonSyntaxException(String message) {
-        super(message, null, false, false);
+        super(
+                message,
+                /* cause= */ null,
+                /* enableSuppression= */ false,
+                /* writableStackTrace= */ false);
     }
 }

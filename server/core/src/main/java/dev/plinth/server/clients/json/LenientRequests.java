@@ -12,16 +12,18 @@ import com.google.protobuf.Descriptors.OneofDescriptor;
 import java.util.Base64;
 
 /**
- * Rewrites a JSON request that only the gateway of etcd 3.5 accepts into the usual form. Of a field
- * that appears twice, it takes the last value, and the one with the name in lowerCamelCase. Of
- * several alternatives of a {@code oneof}, it takes the last one in the schema. Bytes may be an
- * array of numbers, and {@code null} stands for an empty request or an empty element.
+ * Rewrites a JSON request that only the gateway of etcd 3.5 accepts into the usual form. If a field
+ * appears twice under one name, the last value counts. If it appears under both of its names, the
+ * name in lowerCamelCase wins. If several alternatives of a {@code oneof} appear, the last one in
+ * the schema wins. Bytes may be an array of numbers, and {@code null} stands for an empty request
+ * or an empty element.
  */
 final class LenientRequests {
     private LenientRequests() {}
 
     /**
-     * Returns a document that the parser refuses if etcd 3.5 refuses the original.
+     * Returns the document in the usual form. What etcd 3.5 refuses stays invalid, so that
+     * protobuf's parser refuses it too.
      *
      * @param document valid JSON
      */
@@ -73,10 +75,11 @@ final class LenientRequests {
         };
     }
 
+    /** Converts an array of byte values to a base64 string. Returns any other array unchanged. */
     private static JsonElement base64(JsonArray numbers) {
         byte[] bytes = new byte[numbers.size()];
         for (int i = 0; i < bytes.length; i++) {
-            int number = digits(numbers.get(i));
+            int number = smallNumber(numbers.get(i));
             if (number < 0 || number > 255) {
                 return numbers;
             }
@@ -86,7 +89,7 @@ final class LenientRequests {
     }
 
     /** The value of a number of up to three digits; -1 for anything else. */
-    private static int digits(JsonElement element) {
+    private static int smallNumber(JsonElement element) {
         if (!(element instanceof JsonPrimitive number) || !number.isNumber()) {
             return -1;
         }

@@ -14,8 +14,8 @@ import java.util.concurrent.ThreadFactory;
 /**
  * The group of event loops for a member's sockets. It gives each new connection to the loop with
  * the fewest connections, and among equals to the first. Connections last for days, so round robin
- * would leave the loops uneven. The first loop also serves the other members, so a single client
- * shares it with them, which spares its writes the hand-overs between loops. Thread-safe.
+ * would leave the loops uneven. The first loop also serves the other members, so if there is only
+ * one client, its writes need no hand-over between loops. Thread-safe.
  */
 final class BalancedLoops extends MultiThreadIoEventLoopGroup {
     /** Marks a listener that was opened after {@link #limitFirstLoop}. */
@@ -29,7 +29,7 @@ final class BalancedLoops extends MultiThreadIoEventLoopGroup {
 
     private volatile int firstLoopMax = Integer.MAX_VALUE;
 
-    /** A count of 0 stands for Netty's default. */
+    /** Creates {@code count} loops, or Netty's default number if that is 0. */
     BalancedLoops(int count, ThreadFactory threads, IoHandlerFactory handlers) {
         super(count, threads, handlers);
         forEach(loop -> loops.add((EventLoop) loop));
@@ -42,7 +42,7 @@ final class BalancedLoops extends MultiThreadIoEventLoopGroup {
             if (firstLoopMax != Integer.MAX_VALUE) {
                 channel.attr(IS_LATER).set(true);
             }
-            // The first loop has the most work.
+            // Listeners go to the last loop, because the first loop has the most work.
             return loops.getLast().register(channel);
         }
         Channel listener = channel.parent();
@@ -53,9 +53,9 @@ final class BalancedLoops extends MultiThreadIoEventLoopGroup {
     }
 
     /**
-     * The first loop takes no further connection while it has so many, unless it is alone.
-     * Listeners that are opened from now on may fill only half of that, which leaves room for the
-     * clients of the earlier ones.
+     * Keeps new connections away from the first loop while it has {@code connectionsMax} of them,
+     * unless it is the only loop. For listeners that are opened from now on, the limit is half as
+     * high, which leaves room for the clients of the earlier listeners.
      */
     void limitFirstLoop(int connectionsMax) {
         firstLoopMax = connectionsMax;

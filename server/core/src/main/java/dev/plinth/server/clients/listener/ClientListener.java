@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * A listener for clients. It handles gRPC over HTTP/2, and passes all other connections to {@link
  * PlainHttp}.
  *
- * <p>{@link ProtocolSniffer} decides by the first bytes of a connection.
+ * <p>{@link ProtocolSniffer} tells the protocols apart by the first bytes of a connection.
  */
 public final class ClientListener implements AutoCloseable {
     private static final int READ_BYTES_MIN = 64;
@@ -69,7 +69,7 @@ public final class ClientListener implements AutoCloseable {
     }
 
     /**
-     * Starts accepting on a bound socket, for connections with different destinations.
+     * Starts accepting on a bound socket. The router chooses the destination of each connection.
      *
      * @param servesHttp false to reject connections that are not gRPC
      */
@@ -92,7 +92,7 @@ public final class ClientListener implements AutoCloseable {
                         options.keepAliveTimeoutNanos(),
                         options.memory().isTight(),
                         streamsMaxWarning(options.concurrentStreamsMax()));
-        EventLoopThrottle turns = HandshakeThrottle.newTurns();
+        EventLoopThrottle handshakeTurns = HandshakeThrottle.newTurns();
         FairReads reads = new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
         Function<Destination, ProtocolSniffer> sniffers =
                 chosen ->
@@ -110,13 +110,13 @@ public final class ClientListener implements AutoCloseable {
                     connection.config().setRecvByteBufAllocator(reads);
                     connections.add(connection);
                     if (!socket.channel().isOpen()) {
-                        // The connection was accepted just before the listener stopped, which may
-                        // have missed it when it closed its connections.
+                        // The connection was accepted just before the listener stopped, so the
+                        // listener may have missed it when it closed its connections.
                         var _ = connection.close();
                         return;
                     }
                     if (tls != null) {
-                        connection.pipeline().addLast(new HandshakeThrottle(turns));
+                        connection.pipeline().addLast(new HandshakeThrottle(handshakeTurns));
                     }
                     RoutingHandler.begin(
                             connection,
@@ -128,16 +128,20 @@ public final class ClientListener implements AutoCloseable {
         return new ClientListener(socket.channel(), connections, setup);
     }
 
-    /** Warns only once, because a busy connection reaches its limit with every call. */
+    /**
+     * Returns a task that warns that a connection has reached its limit of streams. It warns only
+     * once, because a busy connection reaches its limit with every call.
+     */
     private static Runnable streamsMaxWarning(int streamsMax) {
         AtomicBoolean hasWarned = new AtomicBoolean();
+        // A limit below what the heap allows must have come from the flag.
         String remedy =
                 streamsMax < ListenerOptions.streamsMax(Integer.MAX_VALUE)
                         ? "--max-concurrent-streams"
                         : "the heap (-Xmx)";
         return () -> {
             if (!hasWarned.getAndSet(true)) {
-                // The proxy has such listeners too, and no member.
+                // Use the process's log, because the proxy has listeners too, but no member.
                 new Log(SinkLoggerFinder.processSink(), "")
                         .warn(
                                 "a client connection has reached its limit of "
@@ -149,7 +153,10 @@ public final class ClientListener implements AutoCloseable {
         };
     }
 
-    /** Serves a connection that another socket has accepted like one of this listener's. */
+    /**
+     * Returns the code that sets up this listener's connections. It can also serve a connection
+     * that another socket has accepted.
+     */
     public ListeningSocket.Setup setup() {
         return setup;
     }
@@ -194,9 +201,9 @@ public final class ClientListener implements AutoCloseable {
     }
 
     /**
-     * Closes the connections without a word about their calls, as etcd does. If its calls were
-     * cancelled, etcd's client would end its watches instead of moving them to another member, and
-     * would send writes again that this member may still carry out.
+     * Closes the connections without sending a status for their calls, as etcd does. If the calls
+     * were cancelled, etcd's client would end its watches instead of moving them to another member,
+     * and would send writes again that this member may still carry out.
      */
     @Override
     public void close() {

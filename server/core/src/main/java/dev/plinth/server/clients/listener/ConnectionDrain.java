@@ -14,10 +14,10 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 
 /**
- * Ends the connections of clients when a new process takes over the member, so that they can
+ * Ends the connections of clients when a new process takes over the member, so that the clients can
  * continue with that process. Each call that will end by itself gets its response. Watches and
  * other endless calls then lose their connection, after which etcd's clients resume them. All other
- * clients wait meanwhile, so each wait is short.
+ * clients wait meanwhile, so the time limits here are short.
  */
 public final class ConnectionDrain {
     /**
@@ -40,9 +40,9 @@ public final class ConnectionDrain {
     private ConnectionDrain() {}
 
     /**
-     * Blocks until the connections have ended. Their listeners must accept no more.
+     * Blocks until the connections have ended. Their listeners must have stopped accepting.
      *
-     * @return how many were cut although a call was running
+     * @return how many connections were closed abruptly although a call was running
      */
     public static int run(Collection<Channel> connections, Clock clock) {
         Map<EventLoop, List<Channel>> byLoop =
@@ -52,14 +52,17 @@ public final class ConnectionDrain {
                                         Channel::eventLoop,
                                         Collectors.toCollection(ArrayList::new)));
         long begin = clock.monotonicNanos();
-        for (long nanos = 0; !byLoop.isEmpty(); nanos = clock.monotonicNanos() - begin) {
-            turn(byLoop, nanos);
-            if (nanos > CALL_NANOS) {
+        for (long elapsedNanos = 0;
+                !byLoop.isEmpty();
+                elapsedNanos = clock.monotonicNanos() - begin) {
+            turn(byLoop, elapsedNanos);
+            if (elapsedNanos > CALL_NANOS) {
                 break;
             }
             LockSupport.parkNanos(PAUSE_NANOS);
         }
         List<Channel> busy = byLoop.values().stream().flatMap(List::stream).toList();
+        // toList() starts all cuts before the first one is awaited.
         busy.stream()
                 .map(ConnectionHandler::cut)
                 .toList()
@@ -68,32 +71,34 @@ public final class ConnectionDrain {
     }
 
     /** Takes one step for each connection, on its event loop, and removes those that have ended. */
-    private static void turn(Map<EventLoop, List<Channel>> byLoop, long nanos) {
+    private static void turn(Map<EventLoop, List<Channel>> byLoop, long elapsedNanos) {
         List<CompletableFuture<?>> turns = new ArrayList<>();
         byLoop.forEach((loop, open) ->
                 turns.add(
                         CompletableFuture.runAsync(
-                                () -> open.removeIf(one -> ends(one, nanos)), loop)));
+                                () -> open.removeIf(one -> stepTowardEnd(one, elapsedNanos)),
+                                loop)));
         turns.forEach(CompletableFuture::join);
         byLoop.values().removeIf(List::isEmpty);
     }
 
     /**
-     * Takes the next step toward a connection's end, {@code nanos} after the drain began. Returns
-     * whether it has ended.
+     * Takes the next step toward a connection's end, {@code elapsedNanos} after the drain began.
+     * Returns whether it has ended.
      */
-    private static boolean ends(Channel connection, long nanos) {
+    private static boolean stepTowardEnd(Channel connection, long elapsedNanos) {
         if (!connection.isOpen()) {
             return true;
         }
         ConnectionHandler http2 = connection.pipeline().get(ConnectionHandler.class);
         if (http2 != null) {
-            return http2.drain(nanos > GRACE_NANOS);
+            return http2.drain(elapsedNanos > GRACE_NANOS);
         }
         if (connection.pipeline().last() instanceof PlainHttp.Connection http) {
-            return http.drain(nanos > GRACE_NANOS);
+            return http.drain(elapsedNanos > GRACE_NANOS);
         }
-        if (nanos > HANDSHAKE_NANOS) {
+        // The connection has no protocol yet, for example because its handshake is still running.
+        if (elapsedNanos > HANDSHAKE_NANOS) {
             var _ = connection.close();
         }
         return !connection.isOpen();

@@ -11,7 +11,7 @@ import java.util.List;
  * accepting, so that the process keeps file descriptors for its log and its database. New clients
  * wait in the kernel's queue until a connection closes.
  *
- * <p>A listener on another event loop may accept one more connection before it stops. Any thread.
+ * <p>A listener on another event loop may accept one more connection before it stops. Thread-safe.
  */
 public final class ConnectionLimit {
     private final int connectionsMax;
@@ -19,7 +19,7 @@ public final class ConnectionLimit {
     private final List<Channel> listeners = new ArrayList<>();
     private int open;
     private boolean isFull;
-    private boolean isTold;
+    private boolean hasReportedFull;
 
     /**
      * Creates a limit.
@@ -51,7 +51,7 @@ public final class ConnectionLimit {
     }
 
     private void opened() {
-        boolean tells;
+        boolean mustReport;
         synchronized (this) {
             open++;
             if (open < connectionsMax) {
@@ -60,10 +60,10 @@ public final class ConnectionLimit {
             isFull = true;
             // Netty itself resumes a listener some time after a failed accept, so stop them again.
             listeners.forEach(listener -> listener.config().setAutoRead(false));
-            tells = !isTold;
-            isTold = true;
+            mustReport = !hasReportedFull;
+            hasReportedFull = true;
         }
-        if (tells) {
+        if (mustReport) {
             onFull.run();
         }
     }
@@ -71,7 +71,7 @@ public final class ConnectionLimit {
     private synchronized void closed() {
         open--;
         if (open <= connectionsMax / 2) {
-            isTold = false;
+            hasReportedFull = false;
         }
         if (isFull && open < connectionsMax) {
             isFull = false;

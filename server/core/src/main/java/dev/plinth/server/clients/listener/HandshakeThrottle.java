@@ -10,15 +10,20 @@ import io.netty.util.ReferenceCountUtil;
 import java.util.ArrayDeque;
 
 /**
- * Limits how many TLS handshakes an event loop begins in each round, because each takes a key
- * exchange and a signature. It holds back the first bytes of a connection until an {@link
- * EventLoopThrottle} gives it a turn, and then leaves the pipeline. Belongs to the event loop.
+ * Limits how many TLS handshakes an event loop begins in each round over its sockets, because each
+ * handshake takes a key exchange and a signature. It holds back the first bytes of a connection
+ * until an {@link EventLoopThrottle} gives it a turn, and then leaves the pipeline. Belongs to the
+ * event loop.
  */
 final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
     static final int PER_ROUND = 1;
+
+    /** One more handshake may begin for each such period that the loop spends on other work. */
     private static final long NANOS_PER_EXTRA = 2_000_000;
 
-    /** The first byte of TLS. A port may also take plain connections, which do not wait. */
+    /**
+     * The first byte of a TLS handshake. A port may also take plain connections, which do not wait.
+     */
     private static final byte HANDSHAKE = 22;
 
     private final EventLoopThrottle turns;
@@ -28,25 +33,27 @@ final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
         this.turns = turns;
     }
 
-    /** The turns for the connections of one listener. */
+    /** Creates the throttle that gives turns to the connections of one listener. */
     static EventLoopThrottle newTurns() {
         return new EventLoopThrottle(PER_ROUND, NANOS_PER_EXTRA, new SystemClock()::monotonicNanos);
     }
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object bytes) {
-        if (held.isEmpty() && passes(ctx, (ByteBuf) bytes)) {
+        if (held.isEmpty() && passOrWait(ctx, (ByteBuf) bytes)) {
             ctx.pipeline().remove(this);
             ctx.fireChannelRead(bytes);
         } else {
-            // The buffer of a read is far larger, and thousands of connections may wait.
+            // Keep a copy, because the read buffer is far larger than its content, and thousands of
+            // connections may wait.
             held.add(Unpooled.copiedBuffer((ByteBuf) bytes));
             ReferenceCountUtil.release(bytes);
             ctx.channel().config().setAutoRead(false);
         }
     }
 
-    private boolean passes(ChannelHandlerContext ctx, ByteBuf first) {
+    /** Returns whether the first bytes may go on now. If not, it has queued {@link #turnCame}. */
+    private boolean passOrWait(ChannelHandlerContext ctx, ByteBuf first) {
         return !first.isReadable()
                 || first.getByte(first.readerIndex()) != HANDSHAKE
                 || turns.take(ctx.executor(), () -> turnCame(ctx));
@@ -63,6 +70,7 @@ final class HandshakeThrottle extends ChannelInboundHandlerAdapter {
         }
     }
 
+    /** Passes the held bytes on. Returns false if the connection has closed meanwhile. */
     private boolean turnCame(ChannelHandlerContext ctx) {
         if (ctx.isRemoved() || !ctx.channel().isActive()) {
             return false;

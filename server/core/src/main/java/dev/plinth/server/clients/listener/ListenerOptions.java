@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *     connection
  * @param memory budget for requests that are being received
  * @param certificatesNameUsers whether a client's certificate identifies its user
- * @param connections counts the connections; null for no limit
+ * @param connections limits the number of open connections; null for no limit
  */
 public record ListenerOptions(
         int concurrentStreamsMax,
@@ -25,23 +25,28 @@ public record ListenerOptions(
         MemoryBudget memory,
         boolean certificatesNameUsers,
         @Nullable ConnectionLimit connections) {
-    /** etcd's defaults: as many streams as the heap can hold, 5 s, 2 h, 20 s. */
+    /**
+     * Allows as many streams as the heap can hold, and has etcd's keep-alive times of 5 s, 2 h and
+     * 20 s.
+     */
     public static final ListenerOptions DEFAULT =
             new ListenerOptions(
-                    Integer.MAX_VALUE,
-                    5_000_000_000L,
-                    7_200_000_000_000L,
-                    20_000_000_000L,
+                    /* concurrentStreamsMax= */ Integer.MAX_VALUE,
+                    /* keepAliveMinTimeNanos= */ 5_000_000_000L,
+                    /* keepAliveIntervalNanos= */ 7_200_000_000_000L,
+                    /* keepAliveTimeoutNanos= */ 20_000_000_000L,
                     MemoryBudget.unbounded(),
-                    false,
-                    null);
+                    /* certificatesNameUsers= */ false,
+                    /* connections= */ null);
 
     /** Bounds the streams by the heap, whatever was asked for. */
     public ListenerOptions {
         concurrentStreamsMax = streamsMax(concurrentStreamsMax);
     }
 
-    /** The limit that applies if this one is asked for. */
+    /**
+     * Returns the wanted number of streams per connection, or less if the heap cannot hold so many.
+     */
     public static int streamsMax(long wanted) {
         return (int) Math.min(wanted, MemoryPlan.ofProcess().streamsMax());
     }

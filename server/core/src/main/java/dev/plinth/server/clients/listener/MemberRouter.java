@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MemberRouter implements Router {
     private final Set<Channel> served = new HashSet<>();
-    private volatile @Nullable Destination own;
+    private volatile @Nullable Destination mainStore;
     private volatile @Nullable Router successor;
 
     /**
@@ -23,19 +23,19 @@ public final class MemberRouter implements Router {
      * successor chooses that store.
      */
     public void leadTo(Destination store) {
-        own = store;
+        mainStore = store;
     }
 
     /**
-     * Lets another router decide from now on. Returns the connections that were routed already,
-     * about which it will not be asked.
+     * Lets another router decide from now on. Returns the connections that were routed already. The
+     * new router will not be asked about them.
      */
     public synchronized List<Channel> handOver(Router next) {
         successor = next;
         return connections();
     }
 
-    /** The open connections of the member's own store, whichever router has chosen it. */
+    /** The open connections of the main store, whichever router has chosen it. */
     public synchronized List<Channel> connections() {
         return List.copyOf(served);
     }
@@ -50,7 +50,6 @@ public final class MemberRouter implements Router {
 
     @Override
     public void route(Channel connection, Consumer<Destination> serve) {
-
         Router next;
         synchronized (this) {
             next = successor;
@@ -59,13 +58,13 @@ public final class MemberRouter implements Router {
             }
         }
         if (next == null) {
-            serve.accept(Objects.requireNonNull(own));
+            serve.accept(Objects.requireNonNull(mainStore));
             return;
         }
         next.route(
                 connection,
                 chosen -> {
-                    if (chosen.equals(own)) {
+                    if (chosen.equals(mainStore)) {
                         remember(connection);
                     }
                     serve.accept(chosen);

@@ -7,14 +7,18 @@ import io.netty.channel.ChannelPipeline;
 public interface PlainHttp {
     /** The last handler of an HTTP/1.1 connection. */
     interface Connection {
-        /** Closes it after the request in progress, or now if there is none. On its event loop. */
+        /**
+         * Closes the connection after the request in progress, or now if there is none. Call this
+         * on its event loop.
+         */
         void closeAfterResponse();
 
         /**
-         * Brings it closer to its end, as {@link ConnectionDrain} describes. On its event loop.
+         * Takes the next step toward closing the connection without losing a response. {@link
+         * ConnectionDrain} calls this repeatedly on the connection's event loop.
          *
-         * @param isLate whether a quick request would have come and ended by now
-         * @return whether it has ended
+         * @param isLate whether the grace period for a request that may be on its way is over
+         * @return whether the connection has ended
          */
         boolean drain(boolean isLate);
     }
@@ -28,6 +32,9 @@ public interface PlainHttp {
     /** Adds the handlers for an HTTP/2 connection. Its data starts with the client's preface. */
     void serveHttp2(ChannelPipeline pipeline);
 
-    /** Handles the HTTP requests of an HTTP/2 connection, which gRPC may use too. */
+    /**
+     * Returns the handler for the plain HTTP requests of an HTTP/2 connection that may also carry
+     * gRPC calls.
+     */
     RequestHandler sharedRequests();
 }

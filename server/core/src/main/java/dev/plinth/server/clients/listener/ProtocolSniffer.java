@@ -96,13 +96,17 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
                         connection.remoteAddress(),
                         identity == null ? null : identity.commonName(),
                         certificatesNameUsers);
+        // The identity is null without TLS, where HTTP/2 is only for gRPC.
         RequestHandler others =
                 plainHttp == null || identity == null ? null : plainHttp.sharedRequests();
         RequestHandler requests = new GrpcRequests(methods, client, others);
         ctx.pipeline().addLast(new ConnectionHandler(settings, requests)).remove(this);
     }
 
-    /** A failed handshake, which is logged elsewhere, or a client that has gone. */
+    /**
+     * Closes the connection without logging: the cause is a failed handshake, which is logged
+     * elsewhere, or a client that has gone.
+     */
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
         close(ctx);
@@ -112,7 +116,7 @@ final class ProtocolSniffer extends ByteToMessageDecoder {
     protected void handlerRemoved0(ChannelHandlerContext ctx) {
         Future<?> pending = deadline;
         if (pending != null) {
-            pending.cancel(false);
+            pending.cancel(/* mayInterruptIfRunning= */ false);
         }
     }
 }

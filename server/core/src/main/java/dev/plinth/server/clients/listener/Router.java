@@ -6,17 +6,21 @@ import java.util.function.Consumer;
 /** Decides what serves each connection of a listener. Called on the connection's event loop. */
 @FunctionalInterface
 public interface Router {
-    /** The listener has accepted a connection, whose handshake is still to come. */
+    /**
+     * Called when the listener has accepted a connection, before its TLS handshake. Does nothing by
+     * default.
+     */
     default void accepted(Channel connection) {}
 
     /**
-     * The handshake is done, or there is none. The connection waits until it is served or closed.
+     * Chooses the destination of a connection, after its TLS handshake if it has one. The
+     * connection waits until it is served or closed.
      *
-     * @param serve takes the decision at most once, on any thread
+     * @param serve receives the chosen destination; call it at most once, on any thread
      */
     void route(Channel connection, Consumer<Destination> serve);
 
-    /** Leads all connections to one destination. */
+    /** Returns a router that chooses the same destination for all connections. */
     static Router to(Destination destination) {
         return (_, serve) -> serve.accept(destination);
     }

@@ -20,7 +20,7 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
     private final Router router;
     private final boolean hasHandshake;
     private final Consumer<Destination> addHandlers;
-    private final ArrayDeque<Object> early = new ArrayDeque<>(1);
+    private final ArrayDeque<Object> heldData = new ArrayDeque<>(1);
     private boolean isDecided;
     private boolean isPaused;
 
@@ -34,7 +34,8 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
      * Sets up a connection that a listener has accepted.
      *
      * @param tls null for a listener without TLS
-     * @param addHandlers adds to the end of the pipeline, on the event loop
+     * @param addHandlers adds the destination's handlers to the end of the pipeline; runs on the
+     *     event loop
      */
     public static void begin(
             Channel connection,
@@ -44,13 +45,20 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
             throws SSLException {
         router.accepted(connection);
         ChannelPipeline pipeline = connection.pipeline();
-        Runnable plain = () -> pipeline.addLast(new RoutingHandler(router, false, addHandlers));
+        Runnable plain =
+                () ->
+                        pipeline.addLast(
+                                new RoutingHandler(router, /* hasHandshake= */ false, addHandlers));
         if (tls == null) {
             plain.run();
         } else {
+            // A TLS port may also take plain connections, so one of the two tasks runs.
             tls.accept(
                     connection,
-                    () -> pipeline.addLast(new RoutingHandler(router, true, addHandlers)),
+                    () ->
+                            pipeline.addLast(
+                                    new RoutingHandler(
+                                            router, /* hasHandshake= */ true, addHandlers)),
                     plain);
         }
     }
@@ -81,6 +89,7 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
                         ctx.executor().execute(() -> proceed(ctx, destination));
                     }
                 });
+        // The router may have decided within that call. If not, stop reading until it has.
         if (!isDecided) {
             isPaused = true;
             ctx.channel().config().setAutoRead(false);
@@ -96,9 +105,9 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
             ctx.channel().config().setAutoRead(true);
         }
         addHandlers.accept(destination);
-        if (!early.isEmpty()) {
-            while (!early.isEmpty()) {
-                ctx.fireChannelRead(early.remove());
+        if (!heldData.isEmpty()) {
+            while (!heldData.isEmpty()) {
+                ctx.fireChannelRead(heldData.remove());
             }
             ctx.fireChannelReadComplete();
         }
@@ -109,10 +118,13 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
-        early.add(message);
+        heldData.add(message);
     }
 
-    /** A failed handshake, which is logged elsewhere, or a client that has gone. */
+    /**
+     * Closes the connection without logging: the cause is a failed handshake, which is logged
+     * elsewhere, or a client that has gone.
+     */
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
         var _ = ctx.close();
@@ -120,7 +132,7 @@ public final class RoutingHandler extends ChannelInboundHandlerAdapter {
 
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
-        early.forEach(ReferenceCountUtil::release);
-        early.clear();
+        heldData.forEach(ReferenceCountUtil::release);
+        heldData.clear();
     }
 }

@@ -58,8 +58,8 @@ public record SocketLoops(
     public static final long UNSENT_BYTES_MAX = 128 << 10;
 
     /**
-     * How many clients may share the peers' loop after {@link #sparePeerLoop}. Their writes need no
-     * change of thread there.
+     * How many clients may share the {@link #peerLoop} after {@link #sparePeerLoop}. Their writes
+     * need no change of thread there.
      */
     private static final int SPARED_LOOP_CLIENTS_MAX = 32;
 
@@ -67,7 +67,7 @@ public record SocketLoops(
 
     /** Starts event loops. Their listeners do not share ports with other processes. */
     public static SocketLoops open(int loops) {
-        return open(loops, false);
+        return open(loops, /* sharesPorts= */ false);
     }
 
     /** Starts event loops. */
@@ -78,7 +78,7 @@ public record SocketLoops(
     /**
      * Starts event loops.
      *
-     * @param around wraps all that a loop's thread does
+     * @param around wraps the task that each loop's thread runs for its whole life
      */
     public static SocketLoops open(int loops, boolean sharesPorts, UnaryOperator<Runnable> around) {
         ThreadFactory named = new DefaultThreadFactory("socket");
@@ -151,6 +151,10 @@ public record SocketLoops(
         }
     }
 
+    /**
+     * Returns the options for reusing and sharing the address of a listening socket. Only TCP has
+     * any.
+     */
     public Map<ChannelOption<Boolean>, Boolean> listeningOptions(SocketAddress address) {
         if (!(address instanceof InetSocketAddress)) {
             return Map.of();
@@ -185,8 +189,8 @@ public record SocketLoops(
 
     /**
      * Keeps all but a few clients away from the {@link #peerLoop} from now on. Call this when that
-     * loop has the messages of many stores, which must not wait behind a flood of calls. Half of
-     * those few places are kept for the clients of the ports that are open already.
+     * loop carries the raft messages of many stores, which must not wait behind a flood of calls.
+     * Half of those few places are kept for the clients of the ports that are open already.
      */
     public void sparePeerLoop() {
         if (group instanceof BalancedLoops loops) {
@@ -198,6 +202,7 @@ public record SocketLoops(
         return isEpoll() ? new DomainSocketAddress(path) : UnixDomainSocketAddress.of(path);
     }
 
+    /** Whether these loops use epoll instead of NIO. */
     public boolean isNative() {
         return isEpoll();
     }
@@ -209,6 +214,7 @@ public record SocketLoops(
     /** Stops the event loops and waits for them. */
     @Override
     public void close() {
-        group.shutdownGracefully(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
+        group.shutdownGracefully(/* quietPeriod= */ 0, /* timeout= */ 1, TimeUnit.SECONDS)
+                .syncUninterruptibly();
     }
 }

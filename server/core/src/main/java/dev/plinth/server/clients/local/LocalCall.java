@@ -35,18 +35,24 @@ public final class LocalCall extends Call {
     /** Receives the responses, on the call's loop. */
     public interface Caller {
         /**
-         * Takes over a response, and must release it. The next one needs {@link
-         * LocalCall#readResponse}.
+         * Takes over a response, and must release it. The next response comes only after a call of
+         * {@link LocalCall#readResponse}.
          */
         void response(EncodedResponse response);
 
-        /** The call is over. Called once, after the last response. */
+        /** Reports that the call is over. Called once, after the last response. */
         void closed(Status status);
 
-        /** {@link LocalCall#takesRequest} has become true. */
+        /**
+         * Called when {@link LocalCall#takesRequest} has become true, so that the caller can send
+         * its next request.
+         */
         default void readOn() {}
 
-        /** The call is about to end, because the caller does not take its responses. Drop them. */
+        /**
+         * Called when the call is about to end because its responses are not being read. The caller
+         * should drop the responses that it holds.
+         */
         default void evicted(Status status) {}
     }
 
@@ -55,14 +61,22 @@ public final class LocalCall extends Call {
     private final @Nullable Deadline deadline;
     private final Executor loop;
     private final Caller caller;
+
+    /** How many more requests the service has asked for. */
     private final AtomicInteger wanted = new AtomicInteger();
 
-    // For the loop.
+    // Only the loop uses these fields.
     private final ArrayDeque<MessageLite> requests = new ArrayDeque<>(1);
     private Listener listener = Listener.NONE;
     private @Nullable Future<?> timer;
-    private boolean isEndPending;
+    private boolean isHalfClosePending;
+
+    /**
+     * Whether {@link #pass} is delivering events to the service or the caller. It is also true
+     * until {@link #start} has set the listener.
+     */
     private boolean isPassing = true;
+
     private boolean hasServiceEnded;
     private boolean hasCallerEnded;
     private long takenBytes;
@@ -110,13 +124,19 @@ public final class LocalCall extends Call {
         return requests.isEmpty() && wanted.get() > 0;
     }
 
-    /** See {@link RequestReader#takeEarlyTurnOrWait(int, Runnable)}. */
+    /**
+     * Asks the scheduler for the call's turn before a request of this length is read. Returns false
+     * if the call must wait; {@code next} then runs after the wait, unless the call has ended.
+     */
     public boolean takeEarlyTurnOrWait(int length, Runnable next) {
         return !(listener instanceof RequestReader reader)
                 || reader.takeEarlyTurnOrWait(length, next);
     }
 
-    /** Gives that turn back before the request is sent. The call then takes another one. */
+    /**
+     * Gives the turn from {@link #takeEarlyTurnOrWait} back before the request is sent. The call
+     * then takes another one.
+     */
     public void giveUpTurn() {
         if (listener instanceof RequestReader reader) {
             reader.permit().giveUpTurn();
@@ -124,8 +144,10 @@ public final class LocalCall extends Call {
     }
 
     /**
-     * Keeps the caller's own call charged for as long as a queue keeps this one in memory. Call
-     * this after this call has ended.
+     * Keeps the memory of an outer call charged for as long as a queue still holds this call. Use
+     * it after this call has ended.
+     *
+     * @param outer the permit of the client's call for which this call was made
      */
     public void passPinsTo(Permit outer) {
         if (listener instanceof RequestReader reader) {
@@ -144,7 +166,7 @@ public final class LocalCall extends Call {
 
     /** Tells the service that no more requests follow. */
     public void halfClose() {
-        isEndPending = true;
+        isHalfClosePending = true;
         pass();
     }
 
@@ -159,7 +181,7 @@ public final class LocalCall extends Call {
         }
     }
 
-    /** Reports that the caller's own client has taken so much of a response. */
+    /** Reports that the caller's own client has read {@code bytes} more bytes of a response. */
     public void took(int bytes) {
         takenBytes += bytes;
     }
@@ -181,7 +203,10 @@ public final class LocalCall extends Call {
         pass();
     }
 
-    /** Any thread. */
+    /**
+     * Drops the waiting responses and ends the call with this status. A call that has ended keeps
+     * its status, unless it loses responses here. Any thread may call this.
+     */
     private void cancel(Status status) {
         List<EncodedResponse> dropped;
         synchronized (this) {
@@ -234,8 +259,8 @@ public final class LocalCall extends Call {
         } else if (status == null && !requests.isEmpty() && wanted.get() > 0) {
             wanted.decrementAndGet();
             passRequest(requests.remove());
-        } else if (status == null && requests.isEmpty() && isEndPending) {
-            isEndPending = false;
+        } else if (status == null && requests.isEmpty() && isHalfClosePending) {
+            isHalfClosePending = false;
             listener.halfClosed();
         } else {
             return false;
@@ -285,7 +310,8 @@ public final class LocalCall extends Call {
     @Override
     public void request(int messages) {
         wanted.addAndGet(messages);
-        // A method with one request asks for it at its start, before there is one.
+        // A method with a single request asks for it at its start, when there is nothing to deliver
+        // yet.
         if (!method().getType().clientSendsOneMessage()) {
             later(() -> {
                 pass();
@@ -310,9 +336,14 @@ public final class LocalCall extends Call {
         }
     }
 
+    /**
+     * Queues a response for the caller. Returns false if the call has ended, or the response cannot
+     * be encoded.
+     */
     private boolean add(EncodedResponse response) {
         EncodedResponse kept;
         try {
+            // The response may refer to pages of the store, which are only valid during this call.
             kept = response.kept();
         } catch (IOException | RuntimeException fault) {
             cancel(Status.INTERNAL.withDescription("grpc: error while marshaling: " + fault));

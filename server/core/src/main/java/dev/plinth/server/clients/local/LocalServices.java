@@ -13,13 +13,13 @@ import java.util.concurrent.ScheduledExecutorService;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The services for callers in the same process.
+ * Starts calls to a store's gRPC methods from within the process, without a connection.
  *
  * @param timer ends calls at their deadlines
  */
 public record LocalServices(MethodTable methods, ScheduledExecutorService timer) {
     /**
-     * Starts a call. Run this on its loop.
+     * Starts a call. Run this on {@code loop}.
      *
      * @param loop runs one task at a time, and never within another one
      */
@@ -34,7 +34,10 @@ public record LocalServices(MethodTable methods, ScheduledExecutorService timer)
         if (entry == null) {
             entry =
                     new MethodTable.Entry(
-                            method, LocalServices::unknown, Meter.NONE, Integer.MAX_VALUE);
+                            method,
+                            LocalServices::unknown,
+                            Meter.NONE,
+                            /* messageBytesMax= */ Integer.MAX_VALUE);
         }
         LocalCall call = new LocalCall(entry, headers, client, deadline, loop, caller);
         call.start(timer);

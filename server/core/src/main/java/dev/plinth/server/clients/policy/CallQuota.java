@@ -4,7 +4,8 @@ import dev.plinth.server.clients.budget.ReservedCapacity;
 import dev.plinth.server.state.result.RefusedException;
 
 /**
- * Limits the memory that the open calls of a store hold. The defaults limit nothing. Any thread.
+ * Limits the memory that the open calls of a store hold. The default methods limit nothing, and a
+ * keyspace overrides them. Any thread may call them.
  */
 public interface CallQuota {
     CallQuota UNLIMITED = new CallQuota() {};
@@ -23,12 +24,15 @@ public interface CallQuota {
 
     default void release(long bytes) {}
 
-    /** Whether {@link #charge} would refuse a call of this size that keeps no lease alive. */
+    /** Whether {@link #charge} would refuse a call of this size that is not exempt. */
     default boolean isFull(long bytes) {
         return false;
     }
 
-    /** For the health checks and compactions that {@link #charge} refuses. */
+    /**
+     * Returns the memory that is set aside for health checks and compactions that {@link #charge}
+     * has refused. By default there is none.
+     */
     default ReservedCapacity reservedCapacity() {
         return new ReservedCapacity(() -> 0);
     }

@@ -8,14 +8,18 @@ import dev.plinth.server.rpc.Call;
 import dev.plinth.server.state.result.RefusedException;
 
 /**
- * The limits that one store sets for its clients. The services ask here, and never what kind of
- * store they serve.
+ * The limits that one store sets for its clients. The services ask this policy, and never check
+ * what kind of store they serve. The default methods are the main store's rules, which refuse
+ * nothing. Keyspaces override them.
  *
  * <p>A policy refuses calls before they are proposed. It never decides about an entry of the log,
- * because members may have different limits. Any thread.
+ * because members may have different limits. Any thread may call it.
  */
 public interface ClientPolicy {
-    /** Adds no limit. The main store's root is the operator, and may fill the heap as in etcd. */
+    /**
+     * Adds no limit. The main store's user root is the cluster's operator, who may fill the heap as
+     * in etcd.
+     */
     ClientPolicy UNLIMITED = new ClientPolicy() {};
 
     /** Refuses a valid transaction that could take too long to apply. */
@@ -34,14 +38,16 @@ public interface ClientPolicy {
     /** Refuses a login if {@link #areTokensFull}. */
     default void checkLogin() throws RefusedException {}
 
+    /** Whether the tokens of logged-in users have reached their memory limit. */
     default boolean areTokensFull() {
         return false;
     }
 
     /**
-     * Reserves the memory that a change of users, roles or alarms adds. Other requests always pass.
+     * Reserves the memory that a change of a <i>setting</i> adds: a user, a role or an alarm. Other
+     * requests always pass.
      *
-     * @return to be run once, when the request is applied or has failed
+     * @return a task that the caller must run once, when the request is applied or has failed
      */
     default Runnable reserveSetting(MessageLite request) throws RefusedException {
         return () -> {};
@@ -58,8 +64,9 @@ public interface ClientPolicy {
     }
 
     /**
-     * Whether the budget also pays for the buffers of snapshots, reports, the frames of web sockets
-     * and JSON streams. The main store's backup must not depend on the memory that clients leave.
+     * Whether the memory budget is also charged for the buffers of snapshots, reports, the frames
+     * of web sockets and JSON streams. By default it is not, because the main store's backup must
+     * not depend on the memory that clients leave.
      */
     default boolean chargesBuffers() {
         return false;
@@ -70,7 +77,7 @@ public interface ClientPolicy {
     }
 
     /**
-     * Creates the rules for the memory of writes that return or copy stored pairs.
+     * Creates the rules for the memory of writes that return or copy stored key-value pairs.
      *
      * @param pairBytes the size of the largest pair
      */

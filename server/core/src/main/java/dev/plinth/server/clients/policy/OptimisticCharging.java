@@ -5,18 +5,23 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 import dev.plinth.server.clients.budget.MemoryBudget;
 
 /**
- * The main store's rules for reserving the memory of writes that return or copy stored pairs. It
- * trusts the estimates that are made before the proposal, and lets a response exceed its
+ * The main store's rules for reserving the memory of writes that return or copy stored key-value
+ * pairs. It trusts the estimates that are made before the proposal, and lets a response exceed its
  * reservation by a little.
  */
 final class OptimisticCharging implements ResponseCharging {
-    /** The pairs whose size is not estimated may at worst take a quarter of the budget. */
+    /**
+     * Some writes skip the estimate. The pairs that they return may at worst take a quarter of the
+     * budget.
+     */
     private static final int UNESTIMATED_BUDGET_PARTS = 4;
 
-    /** A response may exceed its reservation by so many of the largest pairs. */
+    /** A response may exceed its reservation by this many pairs of the largest size. */
     private static final int UNRESERVED_PAIRS = 2;
 
     private final long unestimatedBytesMax;
+
+    /** The size of the largest pair. */
     private final long pairBytes;
 
     OptimisticCharging(MemoryBudget memory, int pairBytes) {
@@ -30,8 +35,10 @@ final class OptimisticCharging implements ResponseCharging {
     }
 
     /**
-     * All members must copy the values that an entry keeps, however large they are by then. So a
-     * member that may be behind does not trust its own sizes if the difference could be large.
+     * A put with {@code ignore_value} keeps the stored value, and all members must copy that value,
+     * however large it is by then. A member that is behind knows only outdated sizes. So it must
+     * first apply all committed entries if a transaction has so many of these puts that the
+     * estimate could be far too low.
      */
     @Override
     public boolean mustCatchUp(MessageLite write) {

@@ -8,10 +8,12 @@ import dev.plinth.server.state.result.RefusedException;
 import java.util.List;
 
 /**
- * How much memory a write reserves for the stored pairs that it returns or copies. Their size is
- * estimated before the write is proposed, and other writes may change it until it is applied.
+ * Decides how much memory a write reserves for the stored key-value pairs that it returns or
+ * copies. Their size is estimated before the write is proposed, and other writes may change it
+ * until it is applied.
  *
- * <p>A <i>kept value</i> is that of a put with {@code ignore_value}. Any thread.
+ * <p>A <i>kept value</i> is the stored value that a put with {@code ignore_value} copies into the
+ * key's new revision. Any thread may call these methods.
  */
 public interface ResponseCharging {
     /** A kept value is copied into the write buffer, and then into pages or events. */
@@ -20,7 +22,7 @@ public interface ResponseCharging {
     /** The memory of one call for its response. */
     interface Memory {
         /**
-         * Returns false if the call waits for the memory, or was refused.
+         * Reserves the memory. Returns false if the call must wait for it, or was refused.
          *
          * @param retry runs after a wait
          */
@@ -39,10 +41,13 @@ public interface ResponseCharging {
     /** Whether the member must have applied all committed entries before it estimates a write. */
     boolean mustCatchUp(MessageLite write);
 
-    /** How much of each kept value the estimate leaves out, because {@link #keptBytes} has it. */
+    /**
+     * How many bytes of each kept value the estimate leaves out, because {@link #keptBytes}
+     * includes them.
+     */
     int prepaidBytes();
 
-    /** What a write reserves for its kept values, besides the estimate. */
+    /** How many bytes a write reserves for its kept values, besides the estimate. */
     long keptBytes(MessageLite write);
 
     /** Reserves both amounts, like {@link Memory#reserveOrWait}. */
@@ -50,9 +55,10 @@ public interface ResponseCharging {
             throws RefusedException;
 
     /**
-     * Whether a write that is being applied may build its response. It is applied in any case.
+     * Whether a write that is being applied may build its response. The write is applied in any
+     * case.
      *
-     * @param bytes the real size of the response, and the {@link #keptBytes}
+     * @param bytes the real size of the response plus the {@link #keptBytes}
      */
     boolean mayReturn(Memory call, long bytes);
 
@@ -69,6 +75,7 @@ public interface ResponseCharging {
     private static int keptValues(List<RequestOp> branch) {
         int count = 0;
         for (RequestOp op : branch) {
+            // For a get or a delete, getRequestPut() returns an empty put, which counts as 0.
             count += keptValues(op.hasRequestTxn() ? op.getRequestTxn() : op.getRequestPut());
         }
         return count;

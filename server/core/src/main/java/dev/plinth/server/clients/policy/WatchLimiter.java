@@ -9,13 +9,17 @@ import org.jspecify.annotations.Nullable;
  * here each message that it queues and sends. The main store uses the defaults, and keyspaces have
  * a stricter implementation.
  *
- * <p>In every store, queued events share a quarter of the budget, and a stream that can send may
- * exceed that with one message. The defaults add nothing to this. Any thread.
+ * <p>In every store, queued events share a quarter of the store's memory budget, and a stream that
+ * can send may exceed that with one message. The defaults add no limit to this. Any thread may call
+ * these methods.
  */
 public interface WatchLimiter {
     WatchLimiter UNLIMITED = new WatchLimiter() {};
 
-    /** How many times the size of events their previous pairs may add to a plain message. */
+    /**
+     * Limits the previous key-value pairs ({@code prev_kv}) that are added to a message without
+     * reserving memory for them. They may be this many times as large as the message's events.
+     */
     int PREVIOUS_RATIO_MAX = 2;
 
     /**
@@ -29,7 +33,7 @@ public interface WatchLimiter {
         void release();
     }
 
-    /** What to charge for queued events. */
+    /** Returns how many bytes to charge to the budget for queued events. */
     default long chargeOf(WatchEvents events, boolean previousPairs) {
         return events.encodedBytes();
     }
@@ -42,29 +46,41 @@ public interface WatchLimiter {
         return Grant.FREE;
     }
 
-    /** Counts events for the connection. The caller charges the budget. */
+    /**
+     * Adds the charge of queued events to what the stream's connection holds. The caller charges
+     * the budget itself.
+     */
     default void queued(long bytes) {}
 
     /** Undoes {@link #queued}. May wake other streams. */
     default void dequeued(long bytes, Grant grant) {}
 
-    /** How much previous pairs may add to events without waiting for memory. */
+    /**
+     * Returns how many bytes the previous pairs may add to these events without waiting for memory.
+     * This is {@code usualBytes} unless the limiter lowers it.
+     */
     default int addedBytesMax(WatchEvents events, int usualBytes) {
         return usualBytes;
     }
 
-    /** Whether another response without events may wait beside so many. */
+    /**
+     * Whether another response without events may be queued while {@code waiting} of them are
+     * queued already.
+     */
     default boolean fitsResponse(int waiting) {
         return true;
     }
 
-    /** Charges such a response until {@link #responseDequeued}. */
+    /** Charges a queued response without events until {@link #responseDequeued}. */
     default void responseQueued(int size) {}
 
     /** Releases the charge of {@link #responseQueued}. May wake other streams. */
     default void responseDequeued(int size) {}
 
-    /** Call this after sending a message. Charges it until {@link #wasRead}, if it has to wait. */
+    /**
+     * Call this after sending a message. If the call is then no longer ready for more, the message
+     * is charged until {@link #wasRead}.
+     */
     default void sent(Call call, long bytes) {}
 
     /** Whether a message that was sent is still charged. */
@@ -72,7 +88,10 @@ public interface WatchLimiter {
         return false;
     }
 
-    /** Whether another message may follow those that wait, although the call is not ready. */
+    /**
+     * Whether another message may be sent after those that the client has not read yet, although
+     * the call is not ready.
+     */
     default boolean maySendAhead() {
         return false;
     }

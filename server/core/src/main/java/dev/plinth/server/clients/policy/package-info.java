@@ -1,7 +1,7 @@
 /**
- * What a store allows its clients, beyond the limits of every store. The defaults are those of the
- * main store, which accepts all that etcd accepts. The module of the keyspaces has the strict
- * rules.
+ * The limits that a store sets for its clients, in addition to those that every store has. The
+ * defaults are those of the main store, which accepts all that etcd accepts. The module of the
+ * keyspaces has the strict rules.
  */
 @NullMarked
 package dev.plinth.server.clients.policy;

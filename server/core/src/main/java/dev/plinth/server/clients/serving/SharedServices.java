@@ -20,8 +20,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the services of each store of a member, with what they have in common: the tracing and the
- * console's files. Thread-safe.
+ * Builds the services of each store of a member, and holds what all stores share: the tracing and
+ * the web console's files. Thread-safe.
  */
 public final class SharedServices implements AutoCloseable {
     private final ServerConfig config;
@@ -37,8 +37,8 @@ public final class SharedServices implements AutoCloseable {
     }
 
     /**
-     * Builds the services of the main store. Only they have the debug pages, which show the whole
-     * process.
+     * Builds the services of the main store. Only the main store has the debug pages, which show
+     * the whole process.
      */
     public StoreServices ofMember(StoreServices.Store store) throws StartException {
         ServiceContext context = store.context();
@@ -52,7 +52,8 @@ public final class SharedServices implements AutoCloseable {
                 new DebugEndpoints(
                         context.state().member(),
                         config.clients().hasProfiles(),
-                        // /debug/vars shows this. Other flags may contain secrets.
+                        // /debug/vars shows this as the command line. The other flags are left out,
+                        // because they may contain secrets.
                         List.of("etcd", "--name=" + config.identity().name()),
                         context.threads().background());
         return build(store, List.of(debug));
@@ -63,14 +64,14 @@ public final class SharedServices implements AutoCloseable {
         return build(store, List.of());
     }
 
-    private StoreServices build(StoreServices.Store store, List<HttpPages> ownSites)
+    private StoreServices build(StoreServices.Store store, List<HttpPages> ownPages)
             throws StartException {
-        List<HttpPages> sites = new ArrayList<>(ownSites);
+        List<HttpPages> pages = new ArrayList<>(ownPages);
         if (config.clients().hasConsole()) {
-            sites.add(console());
+            pages.add(console());
         }
         return new StoreServices(
-                store, config, spans(store.context().measurements().clock()), sites);
+                store, config, spans(store.context().measurements().clock()), pages);
     }
 
     private synchronized HttpPages console() throws StartException {
@@ -84,7 +85,10 @@ public final class SharedServices implements AutoCloseable {
         return console;
     }
 
-    /** Tracing is optional; without it, none of its classes are loaded. */
+    /**
+     * Returns the function that gives each method a meter that traces its calls, and starts the
+     * tracing at the first use. Tracing is optional; without it, none of its classes are loaded.
+     */
     private synchronized Function<MethodDescriptor<?, ?>, Meter> spans(Clock clock)
             throws StartException {
         TracingConfig settings = config.tracing();

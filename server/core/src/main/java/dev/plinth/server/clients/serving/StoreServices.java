@@ -29,7 +29,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
-/** All that one store offers to its clients: the methods, the gateway and the fixed paths. */
+/**
+ * Builds and holds all that one store offers to its clients: the gRPC methods, the JSON gateway,
+ * and status paths such as {@code /health}.
+ */
 public final class StoreServices {
     /**
      * A store to serve.
@@ -55,10 +58,10 @@ public final class StoreServices {
     private final Destination destination;
 
     /**
-     * Starts no timer.
+     * Builds the services. Their periodic checks only start with {@link #startTimers}.
      *
      * @param spans traces the calls of a method, if the configuration asks for that
-     * @param sites the paths beside the API and the fixed ones
+     * @param sites further HTTP pages, such as the console
      */
     public StoreServices(
             Store store,
@@ -121,9 +124,9 @@ public final class StoreServices {
     }
 
     /**
-     * Waits for the calls that will end by themselves. Like etcd, it gives a snapshot or a long
-     * list as long as a request may take. It gives up earlier if there is no leader, which the
-     * calls may need.
+     * Waits for the running calls that will end by themselves, unlike watches. Like etcd, it gives
+     * a snapshot or a long list as long as a request may take. It gives up earlier if there is no
+     * leader, which the calls may need.
      */
     public void awaitCalls() throws InterruptedException {
         CountDownLatch end = calls.endOfFiniteCalls();
@@ -142,7 +145,10 @@ public final class StoreServices {
         log.info("stopped waiting for running calls", "reason", left > 0 ? "no leader" : "timeout");
     }
 
-    /** See {@link Services#startTimers}. */
+    /**
+     * Starts the periodic checks of the member's health and its leader. Returns a task that stops
+     * them.
+     */
     public Runnable startTimers() {
         return services.startTimers();
     }

@@ -1,4 +1,4 @@
-/** Puts a store's services together as gRPC and HTTP offer them. */
+/** Assembles a store's gRPC methods and HTTP handlers. */
 @NullMarked
 package dev.plinth.server.clients.serving;
 

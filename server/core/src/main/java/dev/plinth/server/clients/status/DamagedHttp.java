@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
  * succeeds, because a restart would not help. All other paths get the status 503.
  */
 public final class DamagedHttp implements DispatchedHttp {
-    /** The log has the details. They may name keys, and no one is authenticated here. */
+    /**
+     * This text leaves the details to the log, because they may name keys and no one is
+     * authenticated here.
+     */
     private static final String REFUSAL =
             "this member cannot start, because its database is damaged; see its log\n";
 

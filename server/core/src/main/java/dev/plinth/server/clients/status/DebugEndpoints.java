@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * in the command line.
  *
  * <pre>
- *  GET  /debug/vars                      what etcd shows of itself, as JSON
+ *  GET  /debug/vars                      the variables that etcd exports, as JSON
  *  GET  /debug/pprof/                    this list
  *  GET  /debug/threads                   stack of every platform thread
  *  GET  /debug/heap                      memory pools, and the classes that fill the heap
@@ -76,7 +76,7 @@ public final class DebugEndpoints implements HttpPages {
         this.background = background;
     }
 
-    /** Responds and returns true if the path is one of these. */
+    /** Responds and returns true if the path is an enabled debug path. */
     @Override
     public boolean handle(HttpMethod method, String path, HttpResponder response) {
         HttpRoute route = HttpRoute.of(path);
@@ -96,7 +96,7 @@ public final class DebugEndpoints implements HttpPages {
             case RECORDER_START, RECORDER_STOP, RECORDER_DOWNLOAD -> {
                 boolean isDownload = route == HttpRoute.RECORDER_DOWNLOAD;
                 if (method.equals(isDownload ? HttpMethod.GET : HttpMethod.POST)) {
-                    inBackground(response, () -> record(route, response));
+                    inBackground(response, () -> controlRecorder(route, response));
                 } else {
                     fail(response, HttpResponseStatus.METHOD_NOT_ALLOWED, "Method Not Allowed");
                 }
@@ -109,7 +109,8 @@ public final class DebugEndpoints implements HttpPages {
     }
 
     /**
-     * Also responds after an unexpected error, for example if there is no place for a recording.
+     * Runs a task that sends the response on the executor. If it throws, for example because a
+     * recording cannot be stored, this responds with status 500.
      */
     private void inBackground(HttpResponder response, Runnable task) {
         background.execute(() -> {
@@ -182,7 +183,11 @@ public final class DebugEndpoints implements HttpPages {
     private static String threads() {
         StringBuilder out = new StringBuilder(1 << 16);
         for (ThreadInfo thread :
-                ManagementFactory.getThreadMXBean().dumpAllThreads(true, true, Integer.MAX_VALUE)) {
+                ManagementFactory.getThreadMXBean()
+                        .dumpAllThreads(
+                                /* lockedMonitors= */ true,
+                                /* lockedSynchronizers= */ true,
+                                /* maxDepth= */ Integer.MAX_VALUE)) {
             out.append('"')
                     .append(thread.getThreadName())
                     .append("\" ")
@@ -228,7 +233,10 @@ public final class DebugEndpoints implements HttpPages {
         return out.toString();
     }
 
-    /** Arguments, system properties and environment variables may contain passwords. */
+    /**
+     * The events that recordings leave out. Arguments, system properties and environment variables
+     * may contain passwords.
+     */
     private static final List<String> EVENTS_WITH_SECRETS =
             List.of(
                     "jdk.JVMInformation",
@@ -244,7 +252,7 @@ public final class DebugEndpoints implements HttpPages {
                     "jdk.SystemProcess",
                     "jdk.ProcessStart");
 
-    private synchronized void record(HttpRoute route, HttpResponder response) {
+    private synchronized void controlRecorder(HttpRoute route, HttpResponder response) {
         Recording current = recording;
         try {
             switch (route) {

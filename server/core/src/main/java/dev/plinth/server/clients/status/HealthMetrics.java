@@ -47,24 +47,25 @@ final class HealthMetrics {
         for (String code : List.of("200", "500", "503")) {
             var _ = scrapes.with(code);
         }
-        // Whoever reads this gauge is being served, and scrapes come one by one.
+        // This gauge is always 1: it is read during a scrape, and scrapes are assumed not to
+        // overlap.
         metrics.gauge(
                 "promhttp_metric_handler_requests_in_flight",
                 "Current number of scrapes being served.",
                 () -> 1);
     }
 
-    /** A request for {@code /health} found the member healthy. */
+    /** Counts a request for {@code /health} that found the member healthy. */
     void success() {
         successes.increment();
     }
 
-    /** A request for {@code /health} found a problem. */
+    /** Counts a request for {@code /health} that found a problem. */
     void failure() {
         failures.increment();
     }
 
-    /** One of the checks behind {@code /livez} and {@code /readyz} was run. */
+    /** Records the result of one check of {@code /livez} or {@code /readyz}. */
     void checked(String type, String name, boolean isSuccess) {
         checks.with(type, name).set(isSuccess ? 1 : 0);
         checkCounts.with(type, name, isSuccess ? "success" : "error").increment();

@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * All paths of the client port outside the API, and who may use them. Requests are dispatched
- * through this table, so paths that are not in it do not work.
+ * through this table, so paths that are not in it do not work. {@code Route.with} names the flag
+ * that switches a path on.
  */
 public enum HttpRoute {
     /** Whether the member is healthy, as queried by etcd's own tools. */
@@ -52,12 +53,12 @@ public enum HttpRoute {
         return route;
     }
 
-    /** Whether the listeners of {@code --listen-metrics-urls} offer it too. */
+    /** Whether the listeners of {@code --listen-metrics-urls} offer this route too. */
     public boolean isOnMetricsPort() {
         return isProbe() || this == METRICS;
     }
 
-    /** Whether it only tells if the member works. */
+    /** Whether this route is a health check. */
     public boolean isProbe() {
         return this == HEALTH || this == LIVEZ || this == READYZ;
     }

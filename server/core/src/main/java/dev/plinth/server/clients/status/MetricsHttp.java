@@ -12,14 +12,22 @@ import io.netty.handler.codec.http.QueryStringDecoder;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
-/** The listeners of {@code --listen-metrics-urls}, which only offer metrics and health. */
+/**
+ * Answers the requests to the listeners of {@code --listen-metrics-urls}, which only offer metrics
+ * and health.
+ */
 public final class MetricsHttp implements DispatchedHttp {
-    /** Sees each request first. It must not block. */
+    /**
+     * Gets each request before the member's own endpoints do, and may answer it. It must not block.
+     */
     @FunctionalInterface
     public interface Screen {
         Screen NONE = (_, _, _, _) -> false;
 
-        /** Responds and returns true, or leaves the request to the member's own endpoints. */
+        /**
+         * Responds and returns true, or returns false to leave the request to the member's own
+         * endpoints.
+         */
         boolean handle(
                 HttpRequest request,
                 QueryStringDecoder uri,
@@ -43,6 +51,7 @@ public final class MetricsHttp implements DispatchedHttp {
             Executor loop,
             @Nullable RemoteIdentity identity) {
         QueryStringDecoder uri = new QueryStringDecoder(request.uri());
+        // Each of these two calls returns true if it has sent the response.
         if (CleanPath.redirects(request.method(), uri, response)
                 || screen.handle(request, uri, response, identity)) {
             return HttpConnection.IgnoredBody.INSTANCE;

@@ -52,9 +52,9 @@ public final class StatusEndpoints {
     private static final List<String> LIVE_CHECKS = List.of("serializable_read");
 
     /**
-     * Our own check, which only runs if its path is requested. An orchestrator restarts members
-     * that fail {@code /livez}. If the disk hangs, a restart would not help, and the cluster would
-     * lose a voter.
+     * Plinth's own check that the disk has not stalled. It only runs if its path, {@code
+     * /livez/disk_stall}, is requested. An orchestrator restarts members that fail {@code /livez}.
+     * If the disk hangs, a restart would not help, and the cluster would lose a voter.
      */
     private static final String DISK_STALL = "disk_stall";
 
@@ -71,12 +71,13 @@ public final class StatusEndpoints {
      */
     private static final String KEYSPACES = "keyspaces";
 
-    /** Whether the process has warmed up. It only runs if its path is requested. */
+    /** The check that the process has warmed up. It only runs if its path is requested. */
     private static final String WARM = "warm";
 
     /**
-     * Whether the member is warm, or no warm voter could serve instead. It runs if the request has
-     * this parameter, which older releases ignore, and while clients have to wait for the warm-up.
+     * The check that the member is warm, or that no warm voter could serve instead. It runs if the
+     * request has a query parameter of this name, which older releases ignore. It also runs while
+     * clients have to wait for the warm-up.
      */
     private static final String PREFER_WARM = "prefer_warm";
 
@@ -85,22 +86,23 @@ public final class StatusEndpoints {
     private static final List<String> READY_CHECKS =
             List.of("data_corruption", "serializable_read", "linearizable_read", "non_learner");
 
-    /** Any key will do: we only check that there is a response. */
+    /** The read that health checks try. Any key will do, because only an error matters. */
     private static final RangeQuery PROBE =
             new RangeQuery(
-                    new byte[0],
-                    null,
-                    1,
-                    0,
+                    /* key= */ new byte[0],
+                    /* end= */ null,
+                    /* limit= */ 1,
+                    /* revision= */ 0,
                     SortOrder.NONE,
                     SortTarget.KEY,
                     KeysOnly.FROM_INDEX,
-                    false,
+                    /* countOnly= */ false,
                     RevisionFilter.NONE);
 
     /**
-     * The result of a linearizable read while the disk has stalled. In etcd, these reads time out
-     * like writes. Here they succeed, but clients should still use another member.
+     * The error that the check of a linearizable read reports while the disk has stalled. In etcd,
+     * these reads time out like writes. In Plinth they would succeed, but clients should still use
+     * another member.
      */
     private static final String STALLED = ErrorMapping.text(RefusedException.of(EtcdError.TIMEOUT));
 
@@ -111,13 +113,14 @@ public final class StatusEndpoints {
     private final HealthMetrics health;
     private final Log log;
     private volatile UnaryOperator<String> metricsFilter = UnaryOperator.identity();
-    private volatile BooleanSupplier holdsClients = () -> false;
+    private volatile BooleanSupplier clientsAwaitWarmUp = () -> false;
 
     public StatusEndpoints(MemberState state, Metrics metrics, DiskWatchdog watchdog, Log log) {
         this.log = log;
         this.state = state;
         this.member = state.member();
         this.metrics = metrics;
+        // state.others() stands for the keyspaces beside this store.
         this.watchdog = watchdog.or(state.others()::diskStall);
         this.health = new HealthMetrics(metrics);
     }
@@ -127,6 +130,7 @@ public final class StatusEndpoints {
         return member.runsAs(version);
     }
 
+    /** Sets a function that rewrites the text of each {@code /metrics} response. */
     public void filterMetricsWith(UnaryOperator<String> filter) {
         metricsFilter = filter;
     }
@@ -136,10 +140,10 @@ public final class StatusEndpoints {
      * /health} fails, and {@code /readyz} includes the check {@code prefer_warm}.
      */
     public void failWhile(BooleanSupplier waitsForWarmUp) {
-        holdsClients = waitsForWarmUp;
+        clientsAwaitWarmUp = waitsForWarmUp;
     }
 
-    /** Responds and returns true if the path is one of these. */
+    /** Responds and returns true if this class serves the path. */
     public boolean handle(
             HttpMethod method,
             QueryStringDecoder uri,
@@ -198,20 +202,22 @@ public final class StatusEndpoints {
                 return;
             }
         }
+        // A damaged member skips this test, so that the probe below reports the damage instead.
         if (!serializable && !member.expectsLeader() && member.damage() == null) {
             log.warn("serving /health false; no leader");
             unhealthy(response, "RAFT NO LEADER");
             return;
         }
-        if (!serializable && holdsClients.getAsBoolean()) {
+        if (!serializable && clientsAwaitWarmUp.getAsBoolean()) {
             unhealthy(response, "WARMING UP");
             return;
         }
-        // Liveness probes ask with these parameters, and a restart makes no room.
+        // Liveness probes send serializable=true or exclude=NOSPACE. A shortage of space or memory
+        // must not fail them, because a restart would not end it.
         String shortage =
                 serializable || excluded.contains(AlarmType.NOSPACE.name())
                         ? null
-                        : text(Obstacle.failingHealth(state));
+                        : describe(Obstacle.failingHealth(state));
         if (shortage != null) {
             unhealthy(response, "NO ROOM: " + shortage);
             return;
@@ -233,7 +239,8 @@ public final class StatusEndpoints {
     }
 
     /**
-     * Like in etcd, this response ends with a line break, and that of a healthy member does not.
+     * Counts and logs a failure of {@code /health}, and responds with status 503. As in etcd, this
+     * response ends with a line break, and that of a healthy member does not.
      */
     private void unhealthy(HttpResponder response, String reason) {
         health.failure();
@@ -247,7 +254,7 @@ public final class StatusEndpoints {
         HttpConnection.refuse(response, HttpResponseStatus.SERVICE_UNAVAILABLE, output + "\n");
     }
 
-    private static @Nullable String text(List<Obstacle> all) {
+    private static @Nullable String describe(List<Obstacle> all) {
         return all.isEmpty()
                 ? null
                 : all.stream().map(Obstacle::text).collect(Collectors.joining("; "));
@@ -284,6 +291,7 @@ public final class StatusEndpoints {
                         reason -> result.accept(ErrorMapping.text(reason))));
     }
 
+    /** Reads from the local store. Returns null on success, and otherwise the error's message. */
     private @Nullable String read() {
         try (ReadView view = state.store().read()) {
             view.range(PROBE);
@@ -334,7 +342,7 @@ public final class StatusEndpoints {
             rest = path.substring(LIVEZ.length());
         } else if (path.startsWith(READYZ)) {
             all =
-                    parameters.containsKey(PREFER_WARM) || holdsClients.getAsBoolean()
+                    parameters.containsKey(PREFER_WARM) || clientsAwaitWarmUp.getAsBoolean()
                             ? Stream.concat(READY_CHECKS.stream(), Stream.of(PREFER_WARM)).toList()
                             : READY_CHECKS;
             rest = path.substring(READYZ.length());
@@ -364,7 +372,8 @@ public final class StatusEndpoints {
             String path,
             Map<String, List<String>> parameters,
             HttpResponder response) {
-        // A check that the path names cannot be excluded.
+        // A check that the path names cannot be excluded. The 2 counts the slashes around the type,
+        // as in "/livez/".
         boolean isNamed = path.length() > type.length() + 2;
         List<String> excluded = isNamed ? List.of() : parameters.getOrDefault("exclude", List.of());
         List<String> wanted = checks.stream().filter(check -> !excluded.contains(check)).toList();
@@ -381,7 +390,8 @@ public final class StatusEndpoints {
         }
         boolean verbose = parameters.containsKey("verbose");
         Report report = new Report(path, wanted, verbose, response);
-        // The count takes the catalog's lock, for which an orchestrator's probe must not wait.
+        // Count the keyspaces only for a verbose request. That takes a lock, for which an
+        // orchestrator's probe must not wait.
         if (verbose && !isNamed && path.startsWith(READYZ) && state.others().count() > 0) {
             report.note("[+]" + KEYSPACES + " excluded: see " + READYZ + "/" + KEYSPACES + "\n");
         }
@@ -400,8 +410,8 @@ public final class StatusEndpoints {
 
     private void start(String check, Consumer<@Nullable String> result) {
         switch (check) {
-            case "serializable_read" -> probe(true, result);
-            case "linearizable_read" -> probe(false, result);
+            case "serializable_read" -> probe(/* serializable= */ true, result);
+            case "linearizable_read" -> probe(/* serializable= */ false, result);
             case "data_corruption" ->
                     result.accept(
                             state.alarms().isActive(AlarmType.CORRUPT)
@@ -412,7 +422,7 @@ public final class StatusEndpoints {
                     result.accept(
                             state.alarms().isActive(AlarmType.NOSPACE)
                                     ? "alarm activated: NOSPACE"
-                                    : text(Obstacle.shortagesOf(state)));
+                                    : describe(Obstacle.shortagesOf(state)));
             case KEYSPACES -> result.accept(keyspaceTrouble());
             case WARM -> result.accept(member.isCold() ? WARMING_UP : null);
             case PREFER_WARM -> result.accept(member.defersToWarmVoter() ? WARMING_UP : null);
@@ -422,7 +432,10 @@ public final class StatusEndpoints {
         }
     }
 
-    /** A member that joins is not in its own list of members until it has nearly caught up. */
+    /**
+     * Whether this member is a voter, or a learner that serves all calls. A member that joins is
+     * neither: it is not in its own list of members until it has nearly caught up.
+     */
     private boolean servesAllCalls() {
         return member.members().stream().anyMatch(each -> each.id() == member.memberId())
                 && (state.servesAsLearner() || !member.isLearner());
@@ -437,7 +450,10 @@ public final class StatusEndpoints {
         private final HttpResponder response;
         private boolean failed;
 
-        /** A warm-up is part of every start, so it is no error for the log. */
+        /**
+         * Whether a failure must be logged. A running warm-up is not logged, because every start
+         * has one.
+         */
         private boolean isError;
 
         Report(String path, List<String> checks, boolean verbose, HttpResponder response) {
@@ -470,13 +486,13 @@ public final class StatusEndpoints {
         void send() {
             String text;
             boolean bad;
-            boolean logs;
+            boolean mustLog;
             synchronized (lines) {
                 bad = failed;
-                logs = isError;
+                mustLog = isError;
                 text = bad || verbose ? String.join("", lines) : "";
             }
-            if (logs) {
+            if (mustLog) {
                 log.error(
                         "Health check error",
                         "path",

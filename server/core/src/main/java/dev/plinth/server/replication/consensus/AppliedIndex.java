@@ -34,7 +34,10 @@ final class AppliedIndex {
         applied = index;
     }
 
-    /** Advances the index and calls the waiters for it. Only the apply loop may call this. */
+    /**
+     * Advances the index, and calls the waiters whose index it has reached. Only the apply loop may
+     * call this.
+     */
     void advance(long index) {
         RaftLoop.requireOrder("the applied index", applied, index);
         applied = index;
@@ -58,7 +61,7 @@ final class AppliedIndex {
     /**
      * Calls the callback once the index is reached, which may be immediately.
      *
-     * @param onLate the error with which it fails if the deadline passes first
+     * @param onLate the error with which the callback fails if the deadline passes first
      */
     void await(long index, long deadlineNanos, EtcdError onLate, BarrierCallback barrier) {
         if (applied >= index) {

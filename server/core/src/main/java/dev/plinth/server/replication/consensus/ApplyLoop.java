@@ -35,12 +35,18 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>If an entry needs a damaged page, the loop <em>stalls</em>: it applies nothing more, because
  * to skip or reject the entry would make this member differ from the others. The member keeps
- * running, and its state remains that before the entry.
+ * running, with the state that it had before the entry.
+ *
+ * <p>One call of {@link #doWork} is a <em>turn</em>. An <em>inline turn</em> is a short one that
+ * another thread runs in place of the loop's own, to save a thread switch.
  */
 public final class ApplyLoop implements Agent {
     private static final int QUEUE_MAX = 1 << 14;
 
-    /** What applied entries mean for the rest of the member. Called on the apply loop. */
+    /**
+     * Tells the rest of the member what applied entries have changed. Called on the apply loop,
+     * unless a method says otherwise.
+     */
     public interface Events {
         /** The empty entry at the start of a leader's term was applied. */
         void termBegun(long term);
@@ -48,8 +54,8 @@ public final class ApplyLoop implements Agent {
         void membersChanged(ConfChange change, ClusterView view);
 
         /**
-         * This member's log durably holds that a removal is committed, so the removed member may
-         * stop. Called on the raft loop.
+         * This member's log now durably records that a member's removal is committed, so the
+         * removed member may stop. Called on the raft loop.
          */
         void removalDurable();
 
@@ -88,10 +94,16 @@ public final class ApplyLoop implements Agent {
     /** Gets the first index of each batch, before it is applied. */
     private final LongConsumer onBatch;
 
-    /** Null if any entry may make a checkpoint due, which an inline turn must not wait for. */
+    /**
+     * Decides what an inline turn may apply. It is null, which forbids inline turns, if any entry
+     * may make a checkpoint due: an inline turn must not wait for one.
+     */
     private final @Nullable InlineApplyLimits inlineLimits;
 
-    /** An empty list stands for {@link #install}. The log writer hands over one at a time. */
+    /**
+     * The batches of committed entries. An empty list marks the place of the snapshot in {@link
+     * #install}. The log writer hands over only one snapshot at a time.
+     */
     private final MpscQueue<List<Entry>> queue = new MpscQueue<>(QUEUE_MAX);
 
     private volatile @Nullable Install install;
@@ -102,21 +114,21 @@ public final class ApplyLoop implements Agent {
     private final MemberChanges changes;
 
     /**
-     * The cluster's state after certain entries, for snapshots at an index lower than the applied
-     * one.
+     * The cluster's state after each entry that has changed it, by that entry's index. Snapshots at
+     * an index below the applied one need it.
      */
     private final ConcurrentSkipListMap<Long, ClusterView> views = new ConcurrentSkipListMap<>();
 
     /**
      * The terms of all entries since the one that the database contained at the start, by the first
-     * index of each term. The in-memory log may drop an entry before the database is durable up to
-     * it.
+     * index of each term. They are kept here because the in-memory log may drop an entry before the
+     * database is durable up to it.
      */
     private final ConcurrentSkipListMap<Long, Long> terms = new ConcurrentSkipListMap<>();
 
     private volatile Backend backend;
     private @Nullable EntryApplier applier;
-    private Runnable release = () -> {};
+    private Runnable releaseResponses = () -> {};
     private @Nullable RaftLoop raft;
     private @Nullable Events events;
     private AgentWaker waker = () -> {};
@@ -165,7 +177,7 @@ public final class ApplyLoop implements Agent {
      */
     void applyWith(EntryApplier newApplier, Runnable newRelease) {
         applier = newApplier;
-        release = newRelease;
+        releaseResponses = newRelease;
     }
 
     /** Sets the listener. Call this before handing over any work. */
@@ -173,7 +185,10 @@ public final class ApplyLoop implements Agent {
         events = newEvents;
     }
 
-    /** Hands over committed entries. The raft loop must then use the {@link #waker}. */
+    /**
+     * Hands over committed entries. This wakes nobody, so the raft loop must then arrange a turn
+     * through the {@link #waker}.
+     */
     void apply(List<Entry> entries) {
         if (!queue.offer(entries)) {
             throw new IllegalStateException("the apply loop's queue is full: " + queue.size());
@@ -187,7 +202,10 @@ public final class ApplyLoop implements Agent {
         waker.wake();
     }
 
-    /** Runs a task between two entries, in place of one that still waits. Any thread. */
+    /**
+     * Runs a task between two entries. It replaces an earlier task that has not run yet. Any
+     * thread.
+     */
     void runBetweenEntries(Runnable task) {
         pendingTask.set(task);
         waker.wake();
@@ -274,15 +292,18 @@ public final class ApplyLoop implements Agent {
         return Long.MAX_VALUE;
     }
 
-    /** An install reads the whole database. */
+    /**
+     * Whether a snapshot waits to be installed. That takes long, because it reads the whole
+     * database.
+     */
     @Override
     public boolean hasLongWork() {
         return install != null;
     }
 
     /**
-     * A short turn, for a socket's thread. It applies only what {@link InlineApplyLimits} admits,
-     * and wakes the loop's own thread for the rest.
+     * Runs a short turn on a socket's thread. It applies only what {@link InlineApplyLimits}
+     * admits, and wakes the loop's own thread for the rest.
      */
     public int doWorkInline() {
         int done = 0;
@@ -315,6 +336,7 @@ public final class ApplyLoop implements Agent {
                 break;
             }
             if (isStalled) {
+                // Drop the work. An empty list stands for a snapshot.
                 isSnapshotWaiting = isSnapshotWaiting || entries.isEmpty();
             } else if (entries.isEmpty()) {
                 Install waiting = connected(install);
@@ -357,6 +379,7 @@ public final class ApplyLoop implements Agent {
                 }
             } finally {
                 if (isInline) {
+                    // Release the lock that tryBeginEntries() has taken.
                     backend.endMaintenance();
                 }
             }
@@ -364,8 +387,8 @@ public final class ApplyLoop implements Agent {
             stall(e);
             return entries.size();
         }
-        release.run();
-        advance(entries.getLast().index());
+        releaseResponses.run();
+        advanceApplied(entries.getLast().index());
         inbox.applied(entries);
         changes.batchApplied();
         return entries.size();
@@ -374,12 +397,12 @@ public final class ApplyLoop implements Agent {
     private void stall(DatabaseException.Corrupted damage) {
         backend.stopWriting(damage);
         // The entries before the failed one are complete.
-        release.run();
-        advance(backend.consistentIndex());
+        releaseResponses.run();
+        advanceApplied(backend.consistentIndex());
         isStalled = true;
     }
 
-    private void advance(long index) {
+    private void advanceApplied(long index) {
         long committed = raft().committedIndex();
         Check.that(
                 index <= committed,
@@ -410,7 +433,7 @@ public final class ApplyLoop implements Agent {
         views.put(index, view);
         terms.clear();
         terms.put(index, snapshot.term());
-        advance(index);
+        advanceApplied(index);
         changes.restored(view.confState());
         events().restored(snapshot, installed, view);
     }
@@ -440,7 +463,7 @@ public final class ApplyLoop implements Agent {
                                         entry.dataArray(),
                                         entry.dataOffset(),
                                         entry.dataLength(),
-                                        true);
+                                        /* isNewer= */ true);
                     }
                 }
                 case CONF_CHANGE -> applyConfChange(entry);
@@ -483,7 +506,7 @@ public final class ApplyLoop implements Agent {
 
     private void applyConfChange(Entry entry) {
         // The change may remove this member, which then fails all waiters.
-        release.run();
+        releaseResponses.run();
         ConfChange change;
         try {
             change = ConfChange.decode(entry.data());
@@ -522,6 +545,7 @@ public final class ApplyLoop implements Agent {
         return connected(events);
     }
 
+    /** Returns a part that is set after construction, and fails if it is still null. */
     private static <T> T connected(@Nullable T part) {
         if (part == null) {
             throw new IllegalStateException("not connected");

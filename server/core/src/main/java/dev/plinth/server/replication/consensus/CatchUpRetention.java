@@ -12,7 +12,7 @@ import java.util.SortedMap;
  * entries written while the snapshot was being sent. Without them, the follower would need another
  * snapshot, and under constant writes this would never end. We keep the entries until the follower
  * has stored everything that would be truncated otherwise, or has not responded for several
- * heartbeats. One thread.
+ * heartbeats. Not thread-safe.
  */
 final class CatchUpRetention {
     /**
@@ -22,13 +22,17 @@ final class CatchUpRetention {
      */
     private static final int SILENT_CHECKS_MAX = 10;
 
+    /**
+     * The followers for which entries are kept, each with its number of checks without a response.
+     */
     private final Map<Long, Integer> silentChecks = new HashMap<>();
 
     /** The progress that the previous call of {@link #floor} was given. */
     private SortedMap<Long, ProgressStatus> checked = Collections.emptySortedMap();
 
     /**
-     * The entry up to which the log may be truncated without affecting these followers.
+     * Returns the index up to which the log may be truncated without dropping entries that a
+     * follower needs after its snapshot. Each call with a new {@code progress} counts as a check.
      *
      * @param progress what the leader knows about the members; empty on other members
      * @param cutIndex where to truncate if there were no such followers
@@ -49,6 +53,7 @@ final class CatchUpRetention {
         return floor;
     }
 
+    /** Updates a follower's count of silent checks, and returns whether entries are kept for it. */
     private boolean isWaitedFor(long id, ProgressStatus known, long cutIndex, boolean isNew) {
         if (known.state() == ReplicationState.SNAPSHOT) {
             silentChecks.put(id, 0);

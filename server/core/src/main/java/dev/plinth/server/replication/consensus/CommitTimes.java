@@ -3,11 +3,11 @@ package dev.plinth.server.replication.consensus;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * How long a leader's entries take from their append to their commit. It times one entry at a time.
- * That covers the disks, the network and the processors of a quorum, so it shows when other work
- * delays clients.
+ * Measures how long a leader's entries take from their append to their commit, for one entry at a
+ * time. That duration covers the disks, the network and the processors of a quorum, so it shows
+ * when other work delays clients.
  *
- * <p>Only raft's turns report entries. Any thread may read the totals.
+ * <p>Only the raft loop reports entries. Any thread may read the totals.
  */
 public final class CommitTimes {
     private static final long NONE = 0;
@@ -32,6 +32,7 @@ public final class CommitTimes {
         return timedIndex != NONE && index >= timedIndex;
     }
 
+    /** Records the duration of the timed entry, which has just been committed. */
     public void committed(long nowNanos) {
         timedIndex = NONE;
         long nanos = nowNanos - appendedNanos;
@@ -45,6 +46,7 @@ public final class CommitTimes {
         timedIndex = NONE;
     }
 
+    /** How many entries have been timed. */
     public long count() {
         return count.get();
     }

@@ -53,14 +53,16 @@ public final class Consensus implements AutoCloseable {
      * The settings.
      *
      * @param electionTicks how many ticks to wait for a leader before starting an election
-     * @param isOneRoundTrip whether to use raft's shortcuts, and let rounds of reads overlap
+     * @param isOneRoundTrip whether followers may learn of commits and confirm reads by themselves,
+     *     and rounds of reads may overlap
      * @param form which release's encoding to use for entries
      * @param requestTimeoutNanos after how long a request fails with a timeout
      * @param drivesWorkers whether the raft loop runs the log writer and the apply loop itself when
      *     this member is the only voter
-     * @param waiting limit for the proposals that wait to enter the log; forwarded proposals have a
-     *     second limit of the same size
-     * @param backlog limit for the entries in the log that are not applied yet
+     * @param waiting the memory limit for the proposals that wait to enter the log; forwarded
+     *     proposals have a second limit of the same size
+     * @param backlog the memory limit for the entries in the log that are not applied yet
+     * @param snapshots when to take snapshots, and how much of the log to keep
      */
     public record Settings(
             long tickNanos,
@@ -148,7 +150,10 @@ public final class Consensus implements AutoCloseable {
     private final Settings settings;
     private final Parts parts;
     private final AppliedIndex applied = new AppliedIndex();
+
+    /** Records when the loops did what, so that slow calls can be explained. */
     private final Timeline timeline = new Timeline();
+
     private final WaitRegistry waiters = new WaitRegistry();
     private final ResponseBatcher responses = new ResponseBatcher(waiters);
     private final ReadIndexer reads;
@@ -238,9 +243,12 @@ public final class Consensus implements AutoCloseable {
         StatusPublisher publisher =
                 new StatusPublisher(node, localId, confState, firstLeaderNanos, clock, raftLog);
         if (settings.drivesWorkers()) {
+            // Let the inbox choose which threads run the loops, by whether this member is alone.
             publisher.addListener(inbox::follow);
         }
         changes = new MemberChanges(inbox, publisher, wal);
+        // With exact snapshots, any entry may force a checkpoint, so only the apply loop may apply
+        // entries.
         InlineApplyLimits inlineLimits =
                 settings.snapshots().isExact() ? null : new InlineApplyLimits(clock);
         apply =
@@ -256,7 +264,8 @@ public final class Consensus implements AutoCloseable {
                         log);
         removalShutdown = new RemovalShutdown(inbox, hooks::removedFromCluster);
         ApplyBacklog backlog = new ApplyBacklog(node, recovered.entries(), settings.backlog());
-        // The two overlap: entries are stored before they are applied.
+        // Take the larger size and not the sum, because the unapplied entries are mostly in the
+        // storage too.
         settings.backlog().withUsage(() -> Math.max(backlog.sharedBytes(), storage.bytes()));
         forwarded =
                 new ForwardedProposals(
@@ -334,9 +343,10 @@ public final class Consensus implements AutoCloseable {
     }
 
     /**
-     * Makes this one of many groups on the same members: it stops ticking while it is idle. All its
-     * members must do so, and their transport must call {@link MessageReceiver#contactChanged}.
-     * Only before the start.
+     * Lets this raft group <i>quiesce</i>, which means that it stops ticking while it is idle. This
+     * is for keyspaces, where many groups run on the same members. All members of the group must
+     * call this, and their transport must call {@link MessageReceiver#contactChanged}. Only before
+     * the start.
      */
     public void allowQuiescence() {
         quiescence.allow();
@@ -344,7 +354,8 @@ public final class Consensus implements AutoCloseable {
     }
 
     /**
-     * Lets a member that may quiesce tick less often while many are awake. Only before the start.
+     * Lets a group that may quiesce tick less often while many other groups are awake. Only before
+     * the start.
      */
     public void shareTicks(TimerBudget budget) {
         raft.shareTicks(budget);
@@ -358,7 +369,7 @@ public final class Consensus implements AutoCloseable {
         peers.campaignAtStart();
     }
 
-    /** Whether something waits here that only ticks repeat, time out or end. */
+    /** Whether something is waiting that needs ticks to be repeated, timed out or ended. */
     private boolean needsTicks() {
         return proposals.size() > 0
                 || forwarded.entries() > 0
@@ -380,7 +391,8 @@ public final class Consensus implements AutoCloseable {
     }
 
     /**
-     * Gives back the memory that an earlier load has needed, soon. Any thread.
+     * Asks the apply loop to free the memory that an earlier burst of writes has needed. Any
+     * thread.
      *
      * @param freesFiles whether the log's files must shrink too, which costs a snapshot
      */
@@ -424,9 +436,9 @@ public final class Consensus implements AutoCloseable {
 
     /**
      * How much time a new leader adds to the leases. An election can be over in milliseconds, and
-     * the old leader may not hear of it. If that is an etcd, it goes on renewing leases until it
-     * has checked its quorum twice. A member that started alone has no such rival. Like etcd, it
-     * adds one election timeout for the time in which no one could renew.
+     * the old leader may not hear of it. If the old leader is an etcd, it goes on renewing leases
+     * until it has checked its quorum twice. A member that started alone has no such rival. Like
+     * etcd, such a member adds one election timeout for the time in which no one could renew.
      */
     private long leaseExtensionNanos(RaftStatus status) {
         boolean hasNoRival = isSoleVoter && status.leaderChanges() == 1;
@@ -434,8 +446,10 @@ public final class Consensus implements AutoCloseable {
         return (hasNoRival ? ticks : 2L * ticks + ETCD_LATE_TICKS) * settings.tickNanos();
     }
 
+    /** Queues the proposals again that were made before this term and still have no result. */
     private void repeatLostProposals(long term) {
-        // A proposal whose result is still held would look lost.
+        // First send the results that the batcher holds back. Their proposals would look lost
+        // otherwise.
         responses.release();
         if (proposals.repeatLostBefore(term)) {
             raft.wake();
@@ -463,6 +477,7 @@ public final class Consensus implements AutoCloseable {
                                 && change.nodeId() == parts.membership().localId()) {
                             removalShutdown.begin();
                         }
+                        // After a removal, the connections stay until removalDurable().
                         if (change.type() != ConfChangeType.REMOVE_NODE) {
                             connect(view);
                         }
@@ -483,6 +498,7 @@ public final class Consensus implements AutoCloseable {
 
                     @Override
                     public void restored(Snapshot snapshot, Backend backend, ClusterView view) {
+                        // The snapshot may contain any earlier proposal, so none may be repeated.
                         proposals.forgetAttempts();
                         snapshots.restored(snapshot.index());
                         backend.onCheckpoint(snapshots::checkpointed);
@@ -503,6 +519,7 @@ public final class Consensus implements AutoCloseable {
 
                     @Override
                     public void batchApplied(long appliedIndex) {
+                        // An ordinary turn needs all that an inline turn needs, and more.
                         appliedInline(appliedIndex);
                         hooks.batchApplied();
                         snapshots.saveIfUrgent(appliedIndex);
@@ -523,11 +540,11 @@ public final class Consensus implements AutoCloseable {
         }
 
         void changed(RaftStatus status) {
-            long leads = status.isLeader() ? status.term() : 0;
-            if (ledTerm != 0 && ledTerm != leads) {
+            long nowLedTerm = status.isLeader() ? status.term() : 0;
+            if (ledTerm != 0 && ledTerm != nowLedTerm) {
                 hooks.leadershipLost(ledTerm);
             }
-            ledTerm = leads;
+            ledTerm = nowLedTerm;
             if (status.leaderId() != 0 && status.leaderId() != leaderBefore) {
                 hooks.leaderChanged();
             }
@@ -548,7 +565,7 @@ public final class Consensus implements AutoCloseable {
             try {
                 storage.applySnapshot(
                         new Snapshot(
-                                null,
+                                /* data= */ null,
                                 new SnapshotMetadata(
                                         confState,
                                         recovered.snapshotIndex(),
@@ -610,9 +627,9 @@ public final class Consensus implements AutoCloseable {
     }
 
     /**
-     * Sends held responses, and fails requests that have waited too long. The raft loop does the
-     * same with each tick, but on a member that is alone it also writes the log and may be waiting
-     * for the disk. Any thread.
+     * Sends the responses that are held back for a batch, and fails requests that have waited too
+     * long. The raft loop does the same with each tick. That is not enough on a member that is
+     * alone, where the raft loop also writes the log and may be waiting for the disk. Any thread.
      */
     public void expire(long nowNanos) {
         responses.releaseFromOutside();

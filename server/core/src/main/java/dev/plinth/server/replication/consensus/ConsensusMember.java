@@ -27,20 +27,23 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Implements {@link LocalMember} on top of the raft loop and the apply loop: proposals, read
- * barriers and status. Any thread.
+ * barriers and status. Any thread may call it.
  *
  * <p>A linearizable read can skip the read index round if this member is the leader and only
  * member, and has applied an entry of its term: it has then applied everything that it acknowledged
- * itself. A member that was removed may have applied and acknowledged more, but only up to the
- * commit index at its removal. So this member must first apply everything up to there. If there is
- * a learner, the round is necessary. When the learner is promoted, it may hear of that first and
+ * itself. A former member may have applied and acknowledged more, but only up to the commit index
+ * at the time of its removal. So this member must first apply everything up to there. If there is a
+ * learner, the round is necessary. When the learner is promoted, it may hear of that first and
  * acknowledge writes.
  */
 public final class ConsensusMember implements LocalMember {
     /** With more committed entries than this that are not applied yet, we reject proposals. */
     private static final int APPLY_GAP_MAX = 5000;
 
-    /** The same limit for proposals with priority. */
+    /**
+     * Proposals with priority are only rejected if more committed entries than this are not applied
+     * yet.
+     */
     private static final int PRIORITY_GAP_MAX = 10_000;
 
     /**
@@ -70,7 +73,7 @@ public final class ConsensusMember implements LocalMember {
      * The requests that wait.
      *
      * @param applied reads that wait for an entry to be applied
-     * @param changes membership changes that wait for theirs
+     * @param changes membership changes that wait for their entry to be applied
      * @param ids numbers the proposals
      */
     record Requests(
@@ -160,6 +163,11 @@ public final class ConsensusMember implements LocalMember {
         return peers.isCold(memberId());
     }
 
+    /**
+     * Whether clients should use another member, because this one is still warming up (it is
+     * <i>cold</i>) and a warm voter is connected. Once it is false while there is a leader, it
+     * stays false.
+     */
     @Override
     public boolean defersToWarmVoter() {
         if (hasStoppedDeferring || !isCold()) {
@@ -190,7 +198,7 @@ public final class ConsensusMember implements LocalMember {
 
     /**
      * Tells the only member of a cluster that it has acknowledged no entry after this index. If a
-     * damaged page stalls its apply loop there, its reads are still linearizable.
+     * damaged page stalls its apply loop at that index, its reads are still linearizable.
      */
     public void completeAt(long index) {
         completeIndex = index;
@@ -288,6 +296,7 @@ public final class ConsensusMember implements LocalMember {
             proposal.failed(RefusedException.of(EtcdError.STOPPED));
             return;
         }
+        // A probe only tests who can store entries, so it passes this check and the next.
         if (apply.damage() != null && !proposal.isProbe()) {
             proposal.failed(damaged());
             return;
@@ -389,6 +398,7 @@ public final class ConsensusMember implements LocalMember {
                 EtcdError.TIMEOUT_WAITING_APPLIED,
                 barrier);
         if (applied.hasWaiters()) {
+            // An idle raft group may have stopped its ticks, which the deadline needs.
             raft.waiterAdded();
         }
         if (isStopped) {
@@ -412,7 +422,8 @@ public final class ConsensusMember implements LocalMember {
         }
         long term = status.term();
         // A confirmation by the majority is trusted for half an election timeout. That is safe,
-        // because every new leader extends the leases by at least an election timeout. It saves
+        // because this check is for renewing and expiring leases, and every new leader extends the
+        // leases by at least an election timeout. It saves
         // most rounds, and leaves room for clocks of different speeds.
         long trustNanos = timeouts.electionNanos() / 2;
         raft.confirmLeader(

@@ -5,10 +5,10 @@ import dev.plinth.raft.MessageType;
 import java.util.List;
 
 /**
- * Finds those of raft's messages to the log writer that nobody waits for, because they only raise
- * the commit index. Such a message needs no sync, and a follower's response to it repeats the
- * previous one. So the log writer can take such a message with the next one, which saves a thread
- * switch, and on a follower also a packet.
+ * Recognizes raft's messages to the log writer that nobody waits for, because they only raise the
+ * commit index. Such a message needs no sync, and a follower's response to it repeats the previous
+ * one. So the log writer can take such a message with the next one, which saves a thread switch,
+ * and on a follower also a packet.
  *
  * <p>Only the raft loop uses this.
  */
@@ -17,11 +17,12 @@ final class DeferrableAppends {
     private long vote;
     private long commit;
 
-    /** What the last response to the leader of this term has confirmed. */
+    /** The index that the last response to the leader of this term has confirmed. */
     private long confirmedIndex;
 
     /** Whether the log writer must be woken for a message. Pass all messages, in their order. */
     boolean isUrgent(Message append) {
+        // Only a message that raises the commit index, and has nothing else, can wait.
         boolean isUrgent =
                 append.commit() <= commit
                         || !append.entries().isEmpty()
@@ -45,6 +46,7 @@ final class DeferrableAppends {
         commit = index;
     }
 
+    /** Whether a response says more than the previous one. Updates {@link #confirmedIndex}. */
     private boolean hasNews(Message response) {
         if (response.type() != MessageType.APP_RESP || response.reject()) {
             return true;

@@ -7,9 +7,9 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Where the log writer makes entries durable: the write-ahead log on disk or, in tests, a fake that
- * can fail. Only the log writer calls this. After an exception the log is unusable, and the member
- * must stop.
+ * The log in which the log writer makes entries durable: the write-ahead log on disk or, in tests,
+ * a fake that can fail. Only the log writer calls this. After an exception the log is unusable, and
+ * the member must stop.
  */
 public interface EntryLog extends AutoCloseable {
     /**
@@ -24,6 +24,7 @@ public interface EntryLog extends AutoCloseable {
      */
     void saveState(HardState state) throws IOException;
 
+    /** Writes a snapshot mark, which says where a restart begins to read the log. */
     void saveSnapshot(SnapshotMetadata snapshot) throws IOException;
 
     /** Makes everything written so far durable. */

@@ -6,9 +6,10 @@ import dev.plinth.walio.io.Clock;
 import java.util.List;
 
 /**
- * Decides which entries a socket's thread may apply. Its clients and raft's heartbeats wait
- * meanwhile, so it gets only a few {@link SmallWrites}, and only for a tenth of its time. A high
- * load or a slow turn thus moves the work back to the apply loop's thread.
+ * Decides which entries a socket's thread may apply itself, in place of the apply loop's thread.
+ * That is an <i>inline turn</i>. The socket thread's clients and raft's heartbeats wait meanwhile,
+ * so it gets only a few {@link SmallWrites}, and only for a tenth of its time. A high load or a
+ * slow turn thus moves the work back to the apply loop's thread.
  */
 final class InlineApplyLimits {
     static final int ENTRIES_MAX = 4;

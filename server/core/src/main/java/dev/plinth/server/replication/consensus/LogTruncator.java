@@ -29,24 +29,31 @@ import org.jspecify.annotations.Nullable;
  * the log from the newest snapshot on, and refuses to start if it finds a higher version than its
  * own there.
  *
- * <p>Checkpoints are seconds apart. If the settings ask for it, a snapshot that is due forces one,
- * and the log in memory is trimmed as often.
+ * <p>Checkpoints are seconds apart. With {@link Settings#isExact}, a snapshot that is due forces a
+ * checkpoint, and the log in memory is trimmed once for each {@link Settings#snapshotCount}
+ * entries.
  *
  * <p>Any thread that completes a checkpoint calls {@link #checkpointed}. {@link SnapshotSequencer}
  * keeps the files in order, and {@link WalWriter} the marks. The apply loop calls the other
  * methods.
  */
 public final class LogTruncator {
-    /** The usual {@link Settings#spareBytes}: room for 5,000 entries with Kubernetes' objects. */
+    /**
+     * The usual {@link Settings#spareBytes}: room for 5,000 entries that contain Kubernetes
+     * objects.
+     */
     public static final long SPARE_BYTES = 32 << 20;
 
-    /** What the log of a quiet store keeps in memory. */
+    /** How many bytes of entries stay in memory after {@link #shrink}. */
     private static final long QUIET_BYTES = 128 << 10;
 
     /** How many entries to apply between two trims of the log in memory. */
     private static final long TRIM_STEP = 1000;
 
-    /** How many applied entries {@link MemoryStorage#pack} gets at a time. */
+    /**
+     * How many applied entries {@link MemoryStorage#pack} gets at a time. Packing stores entries in
+     * a form that costs the garbage collector nothing.
+     */
     private static final long PACK_STEP = 64;
 
     // Limits for the tail: the newest entries, which stay in memory although the files have them
@@ -57,8 +64,8 @@ public final class LogTruncator {
     private static final long TAIL_NANOS = 500_000_000;
 
     /**
-     * The entries in memory may exceed their limit by this fraction of it. Otherwise, every new
-     * entry would trim the log.
+     * The entries in memory may exceed their limit by the limit divided by this. Otherwise, every
+     * new entry would trim the log.
      */
     private static final int SLACK_SHARE = 8;
 
@@ -73,6 +80,7 @@ public final class LogTruncator {
         /** Writes a snapshot's file, whose name consists of the term and index. */
         void save(Snapshot snapshot) throws IOException;
 
+        /** Whether the file of this snapshot exists. The default assumes that it does. */
         default boolean has(long term, long index) {
             return true;
         }
@@ -85,8 +93,9 @@ public final class LogTruncator {
      * @param catchUpEntries number of entries to keep in memory for slow followers
      * @param catchUpBytes approximate maximum size of these entries; it may be exceeded by a
      *     {@value #SLACK_SHARE}th
-     * @param spareBytes how much of them to keep although no follower is known to lack them. A
-     *     member needs those if it becomes the leader, unless it can send them from its files
+     * @param spareBytes how many bytes of these entries to keep although no follower is known to
+     *     lack them. A member needs those if it becomes the leader, unless it can send them from
+     *     its files
      * @param fileBytesMax how much the files of the log may take
      * @param isExact whether a snapshot follows as soon as it is due
      */
@@ -106,8 +115,13 @@ public final class LogTruncator {
     private final ApplyLoop apply;
     private final SnapshotSequencer order;
     private final Supplier<SortedMap<Long, ProgressStatus>> progress;
-    private final CatchUpRetention holds = new CatchUpRetention();
+    private final CatchUpRetention retention = new CatchUpRetention();
     private final Log log;
+
+    /**
+     * The applied index at the last trim. {@code restoredAt} and {@code packedAt} are log indexes
+     * too.
+     */
     private long trimmedAt;
 
     /** Size of the log in memory after the last trim. */
@@ -115,7 +129,7 @@ public final class LogTruncator {
 
     private long restoredAt;
     private long packedAt;
-    private boolean isLowered;
+    private boolean isVersionLowered;
 
     /** How many bytes had been applied when the last snapshot was forced. */
     private long forcedAtBytes;
@@ -123,16 +137,20 @@ public final class LogTruncator {
     /** Size of the log in memory after the last time that its tail was cut. */
     private long tailCutBytes;
 
-    // The entries up to this index were applied at that time.
-    private long markIndex;
-    private long markNanos;
+    // The entries up to ageIndex were applied by the time ageNanos. Once that is TAIL_NANOS ago,
+    // they may leave the tail.
+    private long ageIndex;
+    private long ageNanos;
 
     // The entries that were dropped from memory because the files have them. The count starts again
     // whenever it exceeds the spare bytes.
     private long droppedBytes;
     private long droppedEntries;
 
-    /** A snapshot is needed if the newest one is below this index. */
+    /**
+     * A snapshot is needed if the newest one is below this index. The next checkpoint that reaches
+     * this index then takes it.
+     */
     private volatile long leastIndex;
 
     LogTruncator(
@@ -153,7 +171,7 @@ public final class LogTruncator {
         this.log = log;
         // The previous process may have stopped after lowering the version, before it took the
         // snapshot.
-        this.isLowered = apply.isDowngrading();
+        this.isVersionLowered = apply.isDowngrading();
     }
 
     /** Call this when the database durably contains everything up to the index. Any thread. */
@@ -207,7 +225,7 @@ public final class LogTruncator {
                 before,
                 "new-cluster-version",
                 after);
-        isLowered = true;
+        isVersionLowered = true;
     }
 
     /**
@@ -218,11 +236,11 @@ public final class LogTruncator {
         boolean isLogLarge =
                 apply.appliedBytes() - forcedAtBytes
                         > settings.fileBytesMax().getAsLong() / FILE_PARTS;
-        if (isLowered
+        if (isVersionLowered
                 || isLogLarge
                 || (settings.isExact()
                         && appliedIndex - order.newestIndex() > settings.snapshotCount())) {
-            isLowered = false;
+            isVersionLowered = false;
             forcedAtBytes = apply.appliedBytes();
             leastIndex = appliedIndex;
             apply.checkpoint();
@@ -238,7 +256,7 @@ public final class LogTruncator {
     void shrink(long appliedIndex, long confirmedIndex, boolean freesFiles) {
         if (appliedIndex != restoredAt) {
             long unneeded = Math.min(confirmedIndex, storage.excessUpTo(QUIET_BYTES));
-            compact(holds.floor(progress.get(), unneeded), appliedIndex);
+            compact(retention.floor(progress.get(), unneeded), appliedIndex);
             keptBytes = storage.bytes();
             tailCutBytes = keptBytes;
         }
@@ -271,24 +289,25 @@ public final class LogTruncator {
         dropUnneeded(appliedIndex, confirmedIndex);
         long tailBytes = Math.min(TAIL_BYTES, settings.spareBytes().getAsLong() / SLACK_SHARE);
         long now = tiers.nowNanos();
-        boolean isMarkOld = now - markNanos >= TAIL_NANOS;
+        boolean hasTailAged = now - ageNanos >= TAIL_NANOS;
         if (confirmedIndex - packedAt < PACK_STEP
-                && !isMarkOld
+                && !hasTailAged
                 && storage.bytes() - tailCutBytes < tailBytes / 2) {
             return;
         }
         packedAt = confirmedIndex;
+        // The entries up to this index are packed or dropped. The later ones are the tail.
         long old = confirmedIndex;
         if (tiers.hasFiles()) {
             old = Math.clamp(storage.beforeNewest(tailBytes), old - TAIL_ENTRIES, old);
         }
         if (tiers.canReplaceMemory(tailBytes)) {
-            old = Math.max(old, isMarkOld ? Math.min(markIndex, confirmedIndex) : 0);
-            leaveToFiles(Math.min(old, sentToAll()), appliedIndex);
+            old = Math.max(old, hasTailAged ? Math.min(ageIndex, confirmedIndex) : 0);
+            leaveToFiles(Math.min(old, storedByLaggingFollowers()), appliedIndex);
         }
-        if (isMarkOld) {
-            markIndex = confirmedIndex;
-            markNanos = now;
+        if (hasTailAged) {
+            ageIndex = confirmedIndex;
+            ageNanos = now;
         }
         storage.pack(old);
         tailCutBytes = storage.bytes();
@@ -297,9 +316,9 @@ public final class LogTruncator {
     /**
      * The last entry that every follower which is behind has stored, so that none needs it from
      * memory. The leader's knowledge is up to a tick old, so a follower that had been sent
-     * everything then counts as one that keeps up.
+     * everything at that tick counts as one that keeps up.
      */
-    private long sentToAll() {
+    private long storedByLaggingFollowers() {
         SortedMap<Long, ProgressStatus> members = progress.get();
         ProgressStatus own = members.get(settings.localId());
         long sent = Long.MAX_VALUE;
@@ -312,14 +331,17 @@ public final class LogTruncator {
         return sent;
     }
 
+    /**
+     * Drops the entries up to an index from memory, since followers can get them from the files.
+     */
     private void leaveToFiles(long index, long appliedIndex) {
         droppedBytes += storage.bytesUpTo(index);
         droppedEntries += Math.max(0, index + 1 - storage.firstIndex());
         compact(index, appliedIndex);
         if (droppedBytes > settings.spareBytes().getAsLong()) {
             if (droppedEntries <= settings.catchUpEntries()) {
-                // The entries are large, and a restart needs memory for all since the last
-                // snapshot.
+                // Ask for a snapshot: the entries are large, and a restart needs memory for all
+                // entries since the last snapshot.
                 leastIndex = Math.max(leastIndex, index);
             }
             droppedBytes = 0;
@@ -338,10 +360,13 @@ public final class LogTruncator {
             return;
         }
         trimmedAt = appliedIndex;
+        // Entries up to excess must go, even if a follower needs them. Entries up to surplus go if
+        // no follower lacks them.
         long excess = Math.min(appliedIndex, storage.excessUpTo(bytesMax));
         long surplus = Math.min(appliedIndex, storage.excessUpTo(spareBytes));
         if (isTooLarge || hasGrown) {
-            // A restart reads all entries since the last snapshot, and needs memory for them.
+            // Ask for a snapshot, because a restart reads all entries since the last snapshot, and
+            // needs memory for them.
             leastIndex = Math.max(leastIndex, surplus);
         }
         SortedMap<Long, ProgressStatus> members = progress.get();
@@ -349,7 +374,7 @@ public final class LogTruncator {
             surplus = Math.min(surplus, member.match());
         }
         long unneeded = Math.max(surplus, appliedIndex - settings.catchUpEntries());
-        long compactIndex = Math.max(holds.floor(members, unneeded), excess);
+        long compactIndex = Math.max(retention.floor(members, unneeded), excess);
         compact(Math.min(compactIndex, confirmedIndex), appliedIndex);
         keptBytes = storage.bytes();
     }
@@ -361,7 +386,8 @@ public final class LogTruncator {
         try {
             if (storage.snapshot().index() < appliedIndex) {
                 // The snapshot's data is created when it is sent, from the state at that time.
-                storage.createSnapshot(appliedIndex, apply.viewAt(appliedIndex).confState(), null);
+                storage.createSnapshot(
+                        appliedIndex, apply.viewAt(appliedIndex).confState(), /* data= */ null);
             }
             tiers.compact(compactIndex);
         } catch (StorageException e) {

@@ -40,7 +40,7 @@ public final class MemberChanges {
     /** Changes that wait for a leader. Only for the raft loop. */
     private final Queue<ConfChange> proposed = new ArrayDeque<>();
 
-    /** What completes the changes in the current batch. Only for the apply loop. */
+    /** The tasks that complete the changes in the current batch. Only for the apply loop. */
     private final List<Runnable> completions = new ArrayList<>();
 
     MemberChanges(RaftInbox inbox, StatusPublisher publisher, WalWriter wal) {
@@ -49,7 +49,10 @@ public final class MemberChanges {
         this.wal = wal;
     }
 
-    /** Proposes a change as soon as there is a leader, unless it is too late then. Any thread. */
+    /**
+     * Proposes a change as soon as there is a leader, unless its deadline has passed by then. Any
+     * thread.
+     */
     void propose(ConfChange change, Waiter waiter, long deadlineNanos) {
         waiting.put(change.id(), new Waiting(waiter, deadlineNanos));
         inbox.add(_ -> proposed.add(change));
@@ -83,7 +86,7 @@ public final class MemberChanges {
      * Otherwise, with two members, a power loss could leave the remaining member in need of the
      * removed one's vote.
      *
-     * @param removalDurable runs then, on the raft loop
+     * @param removalDurable runs on the raft loop once a removal is complete
      */
     void applied(long index, ConfChange change, ClusterView view, Runnable removalDurable) {
         tellRaft(
@@ -102,19 +105,24 @@ public final class MemberChanges {
 
     /** Tells raft that a committed change has no effect. Only for the apply loop. */
     void rejected(long index, ConfChange change, RefusedException reason) {
-        tellRaft(index, ConfChange.of(change.type(), 0), () -> fail(change.id(), reason));
+        // raft ignores a change for node 0.
+        tellRaft(
+                index,
+                ConfChange.of(change.type(), /* nodeId= */ 0),
+                () -> fail(change.id(), reason));
     }
 
     private void tellRaft(long index, ConfChange change, Runnable done) {
         inbox.add(node -> publisher.membersChanged(node.applyConfChange(index, change)));
-        // Through the inbox, so that the responses to earlier appends leave before a disconnection.
+        // A removal completes through the inbox, so that the responses to earlier appends are sent
+        // before the removed member is disconnected.
         Runnable afterSync = () -> wal.sync(() -> inbox.add(_ -> done.run()));
         completions.add(change.type() == ConfChangeType.REMOVE_NODE ? afterSync : done);
     }
 
     /**
-     * Completes the changes of a batch. Call this after telling raft that it is applied: until
-     * then, raft ignores further changes. Only for the apply loop.
+     * Completes the changes of a batch. Call this after telling raft that the batch is applied:
+     * until then, raft ignores further changes. Only for the apply loop.
      */
     void batchApplied() {
         while (!completions.isEmpty()) {

@@ -21,10 +21,11 @@ public interface MessageReceiver {
      *
      * @param taken runs once, on any thread, when the messages have left the queue; a transport
      *     uses it to slow down a sender that is far ahead
-     * @return false if too many messages are waiting; these ones are then lost
+     * @return false if too many messages are waiting; the given messages are then lost
      */
     boolean receive(List<Message> messages, Runnable taken);
 
+    /** Reports that a message to a member could not be sent. */
     void unreachable(long memberId);
 
     /** Reports that a member has opened its connections for messages, possibly after a restart. */
@@ -38,8 +39,8 @@ public interface MessageReceiver {
 
     /**
      * Reports that {@link PeerTransport#connectedSinceNanos} has changed for some member. A
-     * transport for groups that quiesce must do so after each change, in order with the messages
-     * that it passes on, and must count lost data as an interruption.
+     * transport for raft groups that stop ticking while idle must call this after each change, in
+     * order with the messages that it passes on, and must count lost data as an interruption.
      */
     default void contactChanged() {}
 

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Passes the other members' messages, and the transport's reports about them, to raft. On a leader,
- * forwarded proposals wait for the next batch like its own. Clients that use all members would
- * otherwise bypass the {@link ProposalPacer} with most of their writes.
+ * forwarded proposals wait for the next batch like the leader's own proposals. Clients that use all
+ * members would otherwise bypass the {@link ProposalPacer} with most of their writes.
  */
 final class PeerInput implements MessageReceiver {
     private final RaftInbox inbox;
@@ -30,6 +30,8 @@ final class PeerInput implements MessageReceiver {
     private final Clock clock;
     private final SnapshotDeliveries deliveries = new SnapshotDeliveries();
     private final ForwardedProposals forwarded;
+
+    /** A finished arrival, which the next {@link #receive} reuses to save an allocation. */
     private final AtomicReference<@Nullable Arrival> spare = new AtomicReference<>();
 
     PeerInput(
@@ -91,8 +93,8 @@ final class PeerInput implements MessageReceiver {
     }
 
     /**
-     * How many forwarded entries wait, or the size of a full batch if their bytes fill one. Only
-     * for the raft loop.
+     * How many forwarded entries wait, or the number of entries in a full batch if their bytes fill
+     * one. Only for the raft loop.
      */
     int waitingProposals() {
         return forwarded.hasFullBatch() ? ProposalPacer.FULL_BATCH_ENTRIES : forwarded.entries();
@@ -109,10 +111,14 @@ final class PeerInput implements MessageReceiver {
      */
     private boolean isAccepted(RawNode node, Message message) {
         return switch (message.type()) {
-            // Even an empty append needs a response from the log writer. raft repeats appends.
+            // Even an empty append is work for the log writer. Dropping one is safe, because raft
+            // repeats appends.
             case APP -> !wal.isBehind() && backlog.admitsAppend(message);
+            // Both tests return true if raft may see the request. They filter votes during an
+            // election that has begun before the timeout.
             case PRE_VOTE, VOTE ->
                     failover.mayConsider(message) && failover.givesWay(node, message);
+            // A "call" is a response that only wakes this member of an idle group.
             case HEARTBEAT_RESP -> !quiescence.isCall(message);
             default -> true;
         };
@@ -132,7 +138,9 @@ final class PeerInput implements MessageReceiver {
 
     @Override
     public void removed(long peerId) {
-        inbox.hint(_ -> removalShutdown.told(!publisher.members().learners().contains(peerId)));
+        inbox.hint(_ ->
+                removalShutdown.told(
+                        /* isByVoter= */ !publisher.members().learners().contains(peerId)));
     }
 
     @Override
@@ -158,7 +166,8 @@ final class PeerInput implements MessageReceiver {
     }
 
     /**
-     * Says that this raft group is one of many in the process; see {@link FastFailover#amongMany}.
+     * Says that this raft group is one of many in the process. Each group then campaigns in its own
+     * order of members, which spreads the new leaders.
      */
     void amongMany(long groupId) {
         failover.amongMany(groupId);
@@ -179,7 +188,10 @@ final class PeerInput implements MessageReceiver {
         return failover.isEarly();
     }
 
-    /** Returns whether this member should campaign now. Only for the raft loop. */
+    /**
+     * Does the periodic work, and returns whether this member should campaign now. Only for the
+     * raft loop.
+     */
     boolean tick(RawNode node, long nowNanos) {
         deliveries.tick(node, publisher.progress(), nowNanos);
         removalShutdown.tick(nowNanos);

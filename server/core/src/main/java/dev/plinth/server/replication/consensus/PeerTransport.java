@@ -10,12 +10,12 @@ import java.util.function.BooleanSupplier;
 /** Sends messages to other members. It may lose messages; raft repeats them. Any thread. */
 public interface PeerTransport {
     /**
-     * Size of the entries that raft sends to a member before the member responds. A transport must
-     * have room for more than this. Otherwise it would lose appends to a member that is far behind,
-     * and raft would send again what is still on its way.
+     * The most bytes of entries that raft sends to a member without having a response. A transport
+     * must have room for more than this. Otherwise it would lose appends to a member that is far
+     * behind, and raft would send again what is still in flight.
      *
-     * <p>Linux lets a TCP connection have this much on its way, so more would not be faster. It
-     * would wait on the heap, where each young collection has to copy it.
+     * <p>Linux lets a TCP connection have about this much in flight, so more would not be faster.
+     * The excess would wait on the heap, where each young collection has to copy it.
      */
     long IN_FLIGHT_BYTES_MAX = 4L << 20;
 
@@ -46,7 +46,10 @@ public interface PeerTransport {
         return false;
     }
 
-    /** The members that are told that they were removed when they call. */
+    /**
+     * The IDs of the removed members. If one of them connects, the transport tells it that it was
+     * removed.
+     */
     default Set<Long> removedIds() {
         return Set.of();
     }
@@ -55,7 +58,7 @@ public interface PeerTransport {
      * Exchanges no messages with members that run etcd or Plinth up to 0.4.0 while a condition
      * holds. Such a member cannot announce itself, and so never begins to serve clients.
      *
-     * @param condition any thread may ask it
+     * @param condition must be safe to call on any thread
      */
     default void refuseOlderMembersWhile(BooleanSupplier condition) {}
 

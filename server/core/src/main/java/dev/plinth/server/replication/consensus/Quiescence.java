@@ -25,19 +25,18 @@ import org.jspecify.annotations.Nullable;
  * <em>round</em>. An idle follower returns the number and quiesces. The leader quiesces when all of
  * them have. Any other message, any waiting request and any change of the connections ends the
  * round for the member that sees it. The others learn of it in the ordinary way: a leader sends
- * heartbeats again, and a follower that gets none <em>calls</em> for them, and campaigns in the
- * end.
+ * heartbeats again, and a follower that gets none <em>calls</em> for them, and campaigns if they
+ * still do not come.
  *
  * <p>A member also quiesces while it has neither a leader nor contact with a majority.
  *
  * <p>The round travels in the field {@code vote}, and a call is a rejected heartbeat response. Raft
- * uses neither. Only for the raft loop, except where a method says so.
+ * itself uses neither. Only for the raft loop, except where a method says so.
  */
 final class Quiescence {
     /**
      * How many ticks the leader waits after a change before it begins a round. One heartbeat finds
-     * out which members use raft's shortcuts for one round trip, and the next one tells all
-     * members.
+     * out which members can commit and read in one round trip, and the next one tells all members.
      */
     private static final int SETTLING_TICKS = 2;
 
@@ -50,7 +49,10 @@ final class Quiescence {
     private final RawNode node;
     private final long localId;
     private final StatusPublisher publisher;
+
+    /** After this many ticks without a heartbeat, a follower calls all members, once. */
     private final int callAllTicks;
+
     private final BooleanSupplier needsTicks;
     private final AtomicLong contactEpoch = new AtomicLong();
 
@@ -71,7 +73,9 @@ final class Quiescence {
     private record Round(long number, long lastIndex, Circumstances circumstances) {}
 
     /**
-     * @param needsTicks whether something waits at this member
+     * Creates the rules for one group. They have no effect until {@link #allow}.
+     *
+     * @param needsTicks says whether a request waits at this member
      */
     Quiescence(
             RawNode node,
@@ -106,7 +110,7 @@ final class Quiescence {
         contactEpoch.incrementAndGet();
     }
 
-    /** Any thread. */
+    /** How often the connections have changed. Any thread. */
     long contactEpoch() {
         return contactEpoch.get();
     }
@@ -198,7 +202,10 @@ final class Quiescence {
         }
     }
 
-    /** Wakes the followers, which get no heartbeat from a leader that wakes and steps down. */
+    /**
+     * Wakes the other members when this leader steps down. They may be quiescent, and would get no
+     * more heartbeats.
+     */
     void leadershipLost() {
         if (isAllowed) {
             call(others());
@@ -221,7 +228,10 @@ final class Quiescence {
         return isAllowed && response.reject();
     }
 
-    /** Puts the round into the heartbeats and their responses. Other messages end it. */
+    /**
+     * Puts the round's number into the heartbeats and their responses, by replacing them in {@code
+     * messages}. Other messages end the round.
+     */
     void sending(List<Message> messages) {
         for (int i = 0; round != null && i < messages.size(); i++) {
             Message message = messages.get(i);
@@ -242,7 +252,7 @@ final class Quiescence {
                 leaderId == localId
                         ? message.type() == MessageType.HEARTBEAT
                         : message.type() == MessageType.HEARTBEAT_RESP && message.to() == leaderId;
-        // A context belongs to a read.
+        // A heartbeat with a context confirms a read, so the group is not idle.
         return isHeartbeat && message.context().isEmpty();
     }
 
@@ -257,7 +267,8 @@ final class Quiescence {
     /**
      * Call this after raft has seen a message.
      *
-     * @param epoch the {@link #contactEpoch} when it arrived; its sender may be gone by now
+     * @param epoch the {@link #contactEpoch} when the message arrived; its sender may be gone by
+     *     now
      */
     void received(Message message, long epoch) {
         if (!isAllowed) {
@@ -269,6 +280,7 @@ final class Quiescence {
             silentTicks = 0;
         }
         Round begun = round;
+        // The field vote has the round's number, or 0 if the message is not part of a round.
         if (message.vote() == 0 || !isOfThisTerm) {
             round = isConfirmation(message) ? begun : null;
         } else if (type == MessageType.HEARTBEAT) {

@@ -16,7 +16,10 @@ import java.util.List;
 final class RaftInbox {
     private static final int COMMANDS_MAX = 1 << 16;
 
-    /** Beyond this, messages from peers are rejected, to leave room for this member's workers. */
+    /**
+     * Beyond this, messages from peers are rejected, to leave room for the reports of the log
+     * writer and the apply loop.
+     */
     private static final int COMMANDS_FOR_PEERS = COMMANDS_MAX / 2;
 
     /** A task that uses the node, in a turn of the raft loop. */
@@ -27,7 +30,10 @@ final class RaftInbox {
     private final RawNode node;
     private final Log log;
 
-    /** Commands, stored appends and lists of applied entries. */
+    /**
+     * Holds three kinds of elements: a {@link Command}, a {@link Message} for an append that is
+     * stored, and a list of applied entries.
+     */
     private final MpscQueue<Object> commands = new MpscQueue<>(COMMANDS_MAX);
 
     private volatile AgentWaker waker = () -> {};
@@ -46,7 +52,10 @@ final class RaftInbox {
         return policy;
     }
 
-    /** Chooses the policy that fits the new status. */
+    /**
+     * Chooses the {@link TurnPolicy} for a new status, by whether this member is the leader and
+     * only member.
+     */
     void follow(RaftStatus status) {
         policy = status.soleLeaderTerm() == 0 ? TurnPolicy.CLUSTER : TurnPolicy.ALONE;
     }
@@ -77,7 +86,9 @@ final class RaftInbox {
         policy.stored(waker);
     }
 
-    /** Reports applied entries, and may run the turn within this call. Hold no lock. */
+    /**
+     * Reports applied entries, and may run the turn within this call. The caller must hold no lock.
+     */
     void applied(List<Entry> entries) {
         put(entries);
         policy.applied(waker);
@@ -126,7 +137,7 @@ final class RaftInbox {
         return done;
     }
 
-    /** Passes a message to raft. Only for commands. */
+    /** Passes a message to raft. Only a running {@link Command} may call this. */
     void step(Message message) {
         try {
             node.step(message);

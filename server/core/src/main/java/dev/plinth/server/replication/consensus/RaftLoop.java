@@ -64,7 +64,10 @@ public final class RaftLoop implements Agent {
             ReadIndexer reads,
             Quiescence quiescence) {}
 
-    /** Stands for "never", without a risk of overflow. */
+    /**
+     * How long the loop sleeps while it is <i>quiescent</i>, which means that its group is idle and
+     * has stopped ticking. One hour stands for "never", without a risk of overflow.
+     */
     private static final long QUIESCENT_NANOS = 3_600_000_000_000L;
 
     private final RawNode node;
@@ -91,9 +94,13 @@ public final class RaftLoop implements Agent {
     private LongConsumer ticked = _ -> {};
     private long nextTickNanos;
 
-    /** Null unless this is one of many groups. */
+    /**
+     * Spreads the ticks of many raft groups over time, by delaying some. Null unless this is one of
+     * many groups.
+     */
     private @Nullable TimerBudget budget;
 
+    /** Whether the next tick is booked with the {@link #budget}. */
     private boolean isTickBooked;
 
     /** How long after {@link #nextTickNanos} the budget allows the tick. */
@@ -111,6 +118,8 @@ public final class RaftLoop implements Agent {
     private volatile ShortcutStatus shortcuts;
 
     /**
+     * Creates the loop. Call {@link #connect} before it runs.
+     *
      * @param committedIndex the last entry that is known to be committed
      */
     RaftLoop(
@@ -160,7 +169,7 @@ public final class RaftLoop implements Agent {
         ticked = onTick;
     }
 
-    /** Only before the start. */
+    /** Lets a budget that many groups share delay this loop's ticks. Only before the start. */
     void shareTicks(TimerBudget shared) {
         budget = shared;
     }
@@ -188,7 +197,10 @@ public final class RaftLoop implements Agent {
         return committedIndex;
     }
 
-    /** See {@link RawNode#visibleIndex}. Any thread. */
+    /**
+     * On the leader, the last entry that any member may have applied, since a follower can learn of
+     * a commit first. See {@link RawNode#visibleIndex}. Any thread.
+     */
     long visibleIndex() {
         return visibleIndex;
     }
@@ -203,7 +215,10 @@ public final class RaftLoop implements Agent {
         return isQuiescent;
     }
 
-    /** Whether raft took its shortcuts at the last tick, or why not. Any thread. */
+    /**
+     * Whether followers could commit and read in one round trip at the last tick, or why not. Any
+     * thread.
+     */
     public ShortcutStatus shortcuts() {
         return shortcuts;
     }
@@ -244,8 +259,9 @@ public final class RaftLoop implements Agent {
     }
 
     /**
-     * Passes when a quorum has confirmed the leader of the term in a round that began after {@code
-     * sinceNanos}, or any leader in the next round.
+     * Passes the barrier at once if a quorum has confirmed the leader of this term in a round that
+     * began after {@code sinceNanos}. Otherwise, the barrier passes when the next round confirms a
+     * leader, which may be another one.
      */
     void confirmLeader(long term, long sinceNanos, BarrierCallback barrier, long deadlineNanos) {
         if (reads.isConfirmedSince(term, sinceNanos)) {
@@ -326,7 +342,7 @@ public final class RaftLoop implements Agent {
         return turn(/* isInline= */ false);
     }
 
-    /** A turn on another thread than the loop's own. It never waits for a disk. */
+    /** Runs a turn on a thread other than the loop's own. It never waits for a disk. */
     public int doWorkInline() {
         long planned = nextTurnNanos;
         int done = turn(/* isInline= */ true);
@@ -350,8 +366,9 @@ public final class RaftLoop implements Agent {
         done += appendProposals(now);
         done += askForReads(now);
         while (node.hasReady()) {
-            work(node.output());
+            handleOutput(node.output());
             if (!node.hasReady()) {
+                // An inline turn must not block, and CLUSTER is the policy that never does.
                 output.startWorkers(isInline ? TurnPolicy.CLUSTER : inbox.policy());
             }
             done += 1 + runInbox();
@@ -371,7 +388,7 @@ public final class RaftLoop implements Agent {
     private void planQuiescence(long now) {
         boolean mayQuiesce = quiescence.holds();
         if (mayQuiesce) {
-            // No tick will do these.
+            // Do the last tick's chores now, because no tick will follow.
             output.tick();
             publisher.publishProgress();
             shortcuts = node.shortcutStatus();
@@ -388,7 +405,10 @@ public final class RaftLoop implements Agent {
         isQuiescent = mayQuiesce;
     }
 
-    /** Clients wait for a campaign, so the few ticks that lead up to it are never delayed. */
+    /**
+     * Returns when the next tick is due, including the budget's delay. Clients wait for a campaign,
+     * so the few ticks that lead up to it are never delayed.
+     */
     private long tickDueNanos() {
         return peers.plansCampaign() ? nextTickNanos : nextTickNanos + tickDelayNanos;
     }
@@ -429,8 +449,9 @@ public final class RaftLoop implements Agent {
         nextTickNanos += tickNanos;
         if (now - nextTickNanos >= 0) {
             // After a stall, skip the missed ticks. Running them all at once would start an
-            // election. One of many groups does not even make up for the last one: they are late
-            // because the processor is short, and two heartbeats in a row would only add to that.
+            // election. If this is one of many groups, skip even the last missed tick: the groups
+            // are late because CPU time is short, and two heartbeats in a row would make that
+            // worse.
             nextTickNanos = quiescence.isAllowed() ? now + tickNanos : now;
         }
     }
@@ -448,14 +469,17 @@ public final class RaftLoop implements Agent {
         }
     }
 
-    /** Appends the waiting proposals, or plans the turn that will. */
+    /**
+     * Appends the waiting proposals, or plans a later turn if the pacer wants to collect a larger
+     * batch. Returns how many were taken.
+     */
     private int appendProposals(long now) {
         boolean isPaced = status().isLeader() && inbox.policy().collectsWork;
-        long done = node.appliedIndex();
-        pacer.applied(done, now);
+        long appliedIndex = node.appliedIndex();
+        pacer.applied(appliedIndex, now);
         long last = node.lastIndex();
         int waiting = proposals.size() + peers.waitingProposals();
-        long delay = isPaced ? pacer.delayNanos(waiting, last - done, now) : 0;
+        long delay = isPaced ? pacer.delayNanos(waiting, last - appliedIndex, now) : 0;
         long tickDue = tickDueNanos();
         nextTurnNanos = delay > 0 && delay < tickDue - now ? now + delay : tickDue;
         if (delay > 0) {
@@ -507,7 +531,10 @@ public final class RaftLoop implements Agent {
         return 1;
     }
 
-    private void work(NodeOutput work) {
+    /**
+     * Publishes raft's new commit index, leader and confirmed reads, and distributes its messages.
+     */
+    private void handleOutput(NodeOutput work) {
         requireOrder("the commit index", committedIndex, node.committedIndex());
         boolean hasCommitted = node.committedIndex() > committedIndex;
         committedIndex = node.committedIndex();
@@ -558,7 +585,9 @@ public final class RaftLoop implements Agent {
         if (soft.lead() != status().leaderId()) {
             reads.leaderChanged();
         }
-        // An etcd would keep its clients waiting for the old leader, so ours get no error yet.
+        // If the leader was given up before the election timeout, allow one more timeout until
+        // clients get "no leader". An etcd would still keep its clients waiting for the old leader
+        // during that time.
         boolean isEarly = peers.isLeaderLostEarly();
         publisher.roleOrLeaderChanged(soft, isEarly ? 2 * electionNanos : electionNanos);
     }

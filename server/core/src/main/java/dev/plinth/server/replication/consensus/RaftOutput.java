@@ -27,19 +27,22 @@ final class RaftOutput {
     private final StatusPublisher publisher;
     private final LateHeartbeats heartbeats;
     private final Quiescence quiescence;
+
+    /** Records when raft learned of stored entries, so that slow calls can be explained. */
     private final SpanRing stored;
+
     private final Clock clock;
     private final DeferrableAppends deferrable = new DeferrableAppends();
     private final List<Message> outgoing = new ArrayList<>();
     private PeerTransport transport = PeerTransport.NONE;
 
-    /** Whether the log writer was given work and not started yet. */
+    /** Whether the log writer has got work for which no turn has been arranged yet. */
     private boolean hasAppended;
 
     /** Whether the log writer was given work that can wait until the next tick. */
     private boolean hasDeferred;
 
-    /** Number of entries that the apply loop was given and not started on yet. */
+    /** How many entries the apply loop has got for which no turn has been arranged yet. */
     private int applying;
 
     RaftOutput(
@@ -70,7 +73,10 @@ final class RaftOutput {
         quiescence.connect(peers);
     }
 
-    /** Passes on the append that was just taken from raft, and everything that follows it. */
+    /**
+     * Passes on the append that was just taken from raft, and then raft's new commit index,
+     * committed entries and messages to peers.
+     */
     void distribute(@Nullable Message append) {
         if (append != null) {
             wal.append(append);
@@ -81,7 +87,7 @@ final class RaftOutput {
         if (commit != null) {
             wal.commit(commit);
             deferrable.committed(commit.commit());
-            handedToLog(false);
+            handedToLog(/* isUrgent= */ false);
         }
         List<Entry> committed = node.takeCommitted();
         if (!committed.isEmpty()) {
@@ -92,6 +98,9 @@ final class RaftOutput {
         send();
     }
 
+    /**
+     * Notes that the log writer has new work, and whether its turn can wait until the next tick.
+     */
     private void handedToLog(boolean isUrgent) {
         hasAppended |= isUrgent || !inbox.policy().collectsWork;
         hasDeferred = !hasAppended;
@@ -113,6 +122,7 @@ final class RaftOutput {
                 case HEARTBEAT -> heartbeats.sent(message.to(), clock.monotonicNanos());
                 // Do this now, so that the log keeps the entries that follow the snapshot.
                 case SNAP -> publisher.publishProgress();
+                // Members that have given up their leader early consider only marked requests.
                 case PRE_VOTE, VOTE -> outgoing.set(i, FastFailover.marked(message));
                 default -> {}
             }
@@ -144,12 +154,18 @@ final class RaftOutput {
         }
     }
 
-    /** Call this when the next heartbeats are later on purpose. */
+    /**
+     * Keeps the next heartbeats from being reported as late, when they are delayed on purpose by
+     * {@code nanos}.
+     */
     void heartbeatsDelayed(long nanos) {
         heartbeats.allow(nanos);
     }
 
-    /** Call this when the gap before the next heartbeat says nothing about this machine. */
+    /**
+     * Keeps the next heartbeats from being reported as late. Call this if the gap before them is
+     * not due to a slow machine, as after a change of leader.
+     */
     void forgetHeartbeats() {
         heartbeats.reset();
     }

@@ -3,16 +3,17 @@ package dev.plinth.server.replication.consensus;
 import dev.plinth.walio.io.Clock;
 
 /**
- * What the raft loop publishes for the rest of the server. Immutable.
+ * The term and the leader, as the raft loop publishes them for the rest of the server. Immutable.
  *
  * @param leaderId the leader's id, 0 if unknown
  * @param soleLeaderTerm the current term if this member is the leader and no one else gets the log;
  *     otherwise 0
- * @param soleSinceIndex the commit index when that began; other members cannot have applied
- *     anything beyond it that this member has not applied
+ * @param soleSinceIndex the commit index when this member became such a sole leader; other members
+ *     cannot have applied anything beyond it that this member has not applied
  * @param lastLeaderLossNanos when a leader was last lost, as monotonic time; Long.MIN_VALUE if
  *     never
- * @param leaderDueNanos while there is no leader: until when an ordinary election would bring one
+ * @param leaderDueNanos while there is no leader, the monotonic time by which an ordinary election
+ *     should bring one
  * @param leaderChanges how many times there was a new leader
  */
 public record RaftStatus(
@@ -26,7 +27,15 @@ public record RaftStatus(
         long leaderChanges) {
     /** The status of a member that has just started, and has not heard of a leader yet. */
     static RaftStatus initial(long leaderDueNanos) {
-        return new RaftStatus(0, 0, false, 0, 0, Long.MIN_VALUE, leaderDueNanos, 0);
+        return new RaftStatus(
+                /* term= */ 0,
+                /* leaderId= */ 0,
+                /* isLeader= */ false,
+                /* soleLeaderTerm= */ 0,
+                /* soleSinceIndex= */ 0,
+                /* lastLeaderLossNanos= */ Long.MIN_VALUE,
+                leaderDueNanos,
+                /* leaderChanges= */ 0);
     }
 
     /** Whether there is a leader, or the next one is not overdue yet. */

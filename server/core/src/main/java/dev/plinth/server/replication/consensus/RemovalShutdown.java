@@ -22,13 +22,20 @@ final class RemovalShutdown {
     private final RaftInbox inbox;
     private final Runnable leave;
     private volatile boolean isRemoved;
+
+    /** Whether any peer has said that this member was removed. */
     private boolean isTold;
+
+    /** Whether a voter has said so, which means that the others no longer need this member. */
     private boolean isReleased;
+
     private boolean isCounting;
     private long removedNanos;
     private boolean isGone;
 
     /**
+     * Creates the shutdown, which does nothing until {@link #begin} or {@link #told}.
+     *
      * @param leave stops the member
      */
     RemovalShutdown(RaftInbox inbox, Runnable leave) {
@@ -39,7 +46,7 @@ final class RemovalShutdown {
     /** Call this when this member has applied its own removal. Any thread. */
     void begin() {
         isRemoved = true;
-        // From now on, it only votes to help the others continue without it.
+        // From now on, this member only votes, to help the others continue without it.
         inbox.add(RawNode::removed);
     }
 
@@ -52,6 +59,7 @@ final class RemovalShutdown {
         isReleased |= isByVoter;
     }
 
+    /** Whether this member has applied its own removal. */
     boolean isBegun() {
         return isRemoved;
     }

@@ -10,9 +10,9 @@ import dev.plinth.api.etcdserverpb.TxnRequest;
 
 /**
  * Recognizes the log entries that take little time to apply, whatever the database contains, so
- * that a socket thread may apply them inline. These are puts, deletes and transactions of a few
- * single keys. Their effect depends only on the key index. They read a page of the database only
- * for the response, on the member whose client waits.
+ * that a socket thread may apply them itself, without a switch to the apply loop's thread. These
+ * are puts, deletes and transactions of a few single keys. Their effect depends only on the key
+ * index. They read a page of the database only for the response, on the member whose client waits.
  *
  * <p>Allocates nothing. Not thread-safe.
  */
@@ -24,6 +24,7 @@ public final class SmallWrites {
 
     private static final byte[] NO_BYTES = {};
 
+    /** The type of the protobuf message that is being scanned. */
     private enum Part {
         ENTRY,
         TXN,
@@ -39,7 +40,7 @@ public final class SmallWrites {
     private int at;
     private int keys;
 
-    /** Whether these bytes are an {@code InternalRaftRequest} of that kind. */
+    /** Whether these bytes are an {@code InternalRaftRequest} that is a small write. */
     public boolean isSmall(byte[] array, int offset, int length) {
         data = array;
         at = offset;
@@ -56,6 +57,7 @@ public final class SmallWrites {
     private boolean scan(Part part, int end) {
         while (at < end) {
             int tag = (int) varint(end);
+            // This is the value of a varint field, or the length of a length-delimited one.
             long number = varint(end);
             int field = WireFormat.getTagFieldNumber(tag);
             int type = WireFormat.getTagWireType(tag);
@@ -72,26 +74,31 @@ public final class SmallWrites {
         return at == end;
     }
 
+    /**
+     * Whether a length-delimited field, whose content goes from the current position to {@code
+     * end}, keeps the write small. The end of a range must be empty.
+     */
     private boolean allowsBytes(Part part, int field, int end) {
         return switch (part) {
             case ENTRY ->
                     switch (field) {
                         case InternalRaftRequest.HEADER_FIELD_NUMBER -> true;
-                        case InternalRaftRequest.PUT_FIELD_NUMBER -> key(Part.PUT, end);
-                        case InternalRaftRequest.DELETE_RANGE_FIELD_NUMBER -> key(Part.RANGE, end);
+                        case InternalRaftRequest.PUT_FIELD_NUMBER -> scanKey(Part.PUT, end);
+                        case InternalRaftRequest.DELETE_RANGE_FIELD_NUMBER ->
+                                scanKey(Part.RANGE, end);
                         case InternalRaftRequest.TXN_FIELD_NUMBER -> scan(Part.TXN, end);
                         default -> false;
                     };
             case TXN ->
                     field == TxnRequest.COMPARE_FIELD_NUMBER
-                            ? key(Part.COMPARE, end)
+                            ? scanKey(Part.COMPARE, end)
                             : scan(Part.OPERATION, end);
             case OPERATION ->
                     switch (field) {
-                        case RequestOp.REQUEST_PUT_FIELD_NUMBER -> key(Part.PUT, end);
+                        case RequestOp.REQUEST_PUT_FIELD_NUMBER -> scanKey(Part.PUT, end);
                         case RequestOp.REQUEST_RANGE_FIELD_NUMBER,
                                 RequestOp.REQUEST_DELETE_RANGE_FIELD_NUMBER ->
-                                key(Part.RANGE, end);
+                                scanKey(Part.RANGE, end);
                         default -> false;
                     };
             case COMPARE -> field != Compare.RANGE_END_FIELD_NUMBER || at == end;
@@ -100,7 +107,8 @@ public final class SmallWrites {
         };
     }
 
-    private boolean key(Part part, int end) {
+    /** Counts one more key, and scans the message that names it. */
+    private boolean scanKey(Part part, int end) {
         return ++keys <= KEYS_MAX && scan(part, end);
     }
 

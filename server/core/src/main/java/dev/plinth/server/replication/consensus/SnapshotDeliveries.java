@@ -36,7 +36,10 @@ final class SnapshotDeliveries {
         node.reportSnapshot(memberId, SnapshotStatus.FAILURE);
     }
 
-    /** Records that a member has reconnected. It may be a new process. */
+    /**
+     * Stops waiting for a member that has reconnected, and tells raft. It may be a new process,
+     * which will never acknowledge the snapshot.
+     */
     void reconnected(RawNode node, long memberId) {
         if (installing.remove(memberId) != null) {
             node.reportSnapshot(memberId, SnapshotStatus.FINISH);
@@ -44,9 +47,9 @@ final class SnapshotDeliveries {
     }
 
     /**
-     * Checks which members have finished.
+     * Tells raft about the members that have installed their snapshot, or have taken too long.
      *
-     * @param progress of all members; empty if this one is not the leader
+     * @param progress the progress of all members; empty if this member is not the leader
      */
     void tick(RawNode node, SortedMap<Long, ProgressStatus> progress, long nowNanos) {
         for (Iterator<Map.Entry<Long, Long>> all = installing.entrySet().iterator();

@@ -21,12 +21,14 @@ final class SnapshotSequencer implements LogTruncator.SnapshotFiles {
     private long newestIndex;
 
     /**
-     * Whether the newest snapshot has a mark in the log but no file. At its start, a member renames
-     * damaged files.
+     * Whether the newest snapshot has a mark in the log but no file. That happens if the file was
+     * damaged, because a member renames such files at its start.
      */
     private boolean isNewestMissing;
 
     /**
+     * Starts from the newest snapshot that the log names.
+     *
      * @param files stores the files
      * @param newestIndex index of the snapshot from which the member started; 0 if there was none
      */
@@ -54,8 +56,9 @@ final class SnapshotSequencer implements LogTruncator.SnapshotFiles {
     }
 
     /**
-     * Saves one of this member's own snapshots if it is due. That is the case if it is far enough
-     * ahead of the newest one, or if the newest one has no file or is below {@code leastIndex}.
+     * Saves one of this member's own snapshots if it is due. That is the case if it is more than
+     * {@code entriesBetween} ahead of the newest one, or if the newest one has no file or is below
+     * {@code leastIndex}.
      *
      * @param leastIndex the index that a snapshot must reach, so that an earlier release can start
      *     after a downgrade, or so that a restart does not need too much memory for the log

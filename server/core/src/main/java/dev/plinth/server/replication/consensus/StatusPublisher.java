@@ -30,6 +30,8 @@ final class StatusPublisher {
     private volatile SortedMap<Long, ProgressStatus> progress = Collections.emptySortedMap();
 
     /**
+     * Starts with a status that has no leader.
+     *
      * @param firstLeaderNanos how long after the start a leader is expected
      */
     StatusPublisher(
@@ -48,7 +50,9 @@ final class StatusPublisher {
         this.log = log;
     }
 
-    /** Call this before the start. */
+    /**
+     * Adds a listener that the raft loop calls with each new status. Call this before the start.
+     */
     void addListener(Consumer<RaftStatus> listener) {
         listeners.add(listener);
     }
@@ -62,6 +66,7 @@ final class StatusPublisher {
         return progress;
     }
 
+    /** Copies what a leader knows about its followers to {@link #progress}, for other threads. */
     void publishProgress() {
         progress = status.isLeader() ? node.status().progress() : Collections.emptySortedMap();
     }
@@ -71,7 +76,9 @@ final class StatusPublisher {
     }
 
     /**
-     * @param electionNanos if the leader was lost: how long to expect the next one
+     * Publishes a new role or leader, and logs a change of the leader.
+     *
+     * @param electionNanos how long the next leader may take, if the leader was lost
      */
     void roleOrLeaderChanged(SoftState soft, long electionNanos) {
         long term = node.basicStatus().hardState().term();
@@ -82,6 +89,7 @@ final class StatusPublisher {
         publish(term, soft.lead(), soft.role() == Role.LEADER);
     }
 
+    /** Publishes the term if it has changed. */
     void termIs(long term) {
         if (term != status.term()) {
             publish(term, status.leaderId(), status.isLeader());

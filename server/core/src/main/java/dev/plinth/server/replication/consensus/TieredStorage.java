@@ -27,11 +27,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Raft's view of the log: the entries in memory, and for followers that are further behind, those
- * that the files still have. Another thread reads these ahead, so raft never waits. Any thread.
+ * that the files still have. Another thread reads the files ahead, so raft never waits for the
+ * disk. Thread-safe.
  *
- * <p>This remembers the terms of the entries that leave the memory. They are committed, and index
- * and term identify an entry, so no overwritten one can be sent. {@code --force-new-cluster} breaks
- * that rule at a start, so only entries that this process has appended are read.
+ * <p>The files may also contain entries that were later overwritten. To skip those, this class
+ * remembers the terms of the entries that leave the memory: they are committed, and index and term
+ * identify an entry. {@code --force-new-cluster} breaks that rule at a start, so only entries that
+ * this process has appended are read.
  */
 public final class TieredStorage implements RaftStorage {
     /** How much to read at once. Each follower has at most twice as much waiting. */
@@ -44,7 +46,7 @@ public final class TieredStorage implements RaftStorage {
      * Access to the log's files.
      *
      * @param cursors creates a cursor at an index
-     * @param threads may wait for the disk
+     * @param threads runs the reads, and may wait for the disk
      */
     public record Files(LongFunction<LogCursor> cursors, Executor threads) {}
 
@@ -58,7 +60,8 @@ public final class TieredStorage implements RaftStorage {
 
     private @Nullable Files files;
 
-    // The entries after the floor and up to the last dropped one can be read from the files.
+    // The entries after the index floor and up to the index dropped can be read from the files. The
+    // latter is the last entry that has left the memory.
     private long floor;
     private long dropped;
 
@@ -66,7 +69,8 @@ public final class TieredStorage implements RaftStorage {
         this.memory = memory;
         this.clock = clock;
         this.log = log;
-        // A new member gets a snapshot, which has none of the compacted history.
+        // The floor is at least 1, so a new member never gets the whole log from the files. It gets
+        // a snapshot instead, which has none of the compacted history.
         this.floor = Math.max(1, memory.lastIndex());
     }
 
@@ -82,7 +86,7 @@ public final class TieredStorage implements RaftStorage {
     /**
      * Whether entries may be dropped from memory because followers can get them from the files.
      * That is not so while the memory has entries from before this process's start. A new cluster
-     * has no such entries, but keeps its log in memory for joining members until that exceeds
+     * has no such entries, but keeps its log in memory for joining members until the log exceeds
      * {@code shortBytes}.
      */
     synchronized boolean canReplaceMemory(long shortBytes) {
@@ -98,12 +102,14 @@ public final class TieredStorage implements RaftStorage {
     synchronized void compact(long index) throws StorageException {
         long from = memory.firstIndex() - 1;
         if (from != dropped || terms.isEmpty() || terms.size() > TERMS_MAX) {
-            // A leader's snapshot leaves a gap in the files.
+            // Start again from here. This is the first compaction, too many terms are stored, or a
+            // leader's snapshot has left a gap in the files.
             floor = Math.max(floor, from);
             terms.clear();
             terms.put(from, memory.term(from));
         }
         long lastTerm = memory.term(index);
+        // Record where each term begins, until the term of the last dropped entry is known.
         for (long i = from + 1; termOf(terms, index) != lastTerm; i++) {
             if (memory.term(i) != termOf(terms, i)) {
                 terms.put(i, memory.term(i));
@@ -169,7 +175,10 @@ public final class TieredStorage implements RaftStorage {
             this.end = index;
         }
 
-        /** Returns false if that entry is neither here nor the next to be read. */
+        /**
+         * Drops the entries before an index. Returns false if the entry at that index is neither
+         * here nor the next to be read.
+         */
         boolean skipTo(long index) {
             while (!entries.isEmpty() && entries.getFirst().index() < index) {
                 bytes -= entries.removeFirst().encodedSize();
@@ -177,6 +186,9 @@ public final class TieredStorage implements RaftStorage {
             return index == end - entries.size();
         }
 
+        /**
+         * The first entries that together fit in {@code sizeMax}, but at least one if any is here.
+         */
         List<Entry> first(long sizeMax) {
             List<Entry> first = new ArrayList<>();
             long size = 0;
@@ -221,6 +233,10 @@ public final class TieredStorage implements RaftStorage {
             }
         }
 
+        /**
+         * Adds the entries that were read. If there are none, raises the floor, so that the
+         * follower gets a snapshot.
+         */
         private void take(List<Entry> found) {
             synchronized (TieredStorage.this) {
                 isRunning = false;

@@ -7,6 +7,10 @@ import dev.plinth.server.replication.proposals.ProposalPacer;
  * Decides which thread runs the next turn of the raft loop, the log writer or the apply loop. Each
  * method stands for one way in which these agents get work, and is called after that work has been
  * queued. Work of any other kind wakes the agent's own thread.
+ *
+ * <p>A turn is one call of an agent's {@code doWork()}. {@code AgentWaker.wake} leaves it to the
+ * agent's own thread, while the waker's {@code run...} methods may run it on the calling thread or
+ * a socket thread.
  */
 enum TurnPolicy {
     /**
@@ -78,13 +82,15 @@ enum TurnPolicy {
     };
 
     /**
-     * The apply loop's own thread gets larger batches, so that the raft loop can write the next
-     * batch to the log at the same time.
+     * The most entries that the raft loop of an only voter applies itself. Larger batches go to the
+     * apply loop's own thread, so that the raft loop can write the next batch to the log at the
+     * same time.
      */
     private static final int BLOCKING_ENTRIES_MAX = 64;
 
     /**
-     * Whether to delay work for larger batches: {@link ProposalPacer}, {@link DeferrableAppends}.
+     * Whether to delay work for larger batches, as {@link ProposalPacer} and {@link
+     * DeferrableAppends} do.
      */
     final boolean collectsWork;
 

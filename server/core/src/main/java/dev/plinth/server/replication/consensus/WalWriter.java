@@ -70,7 +70,10 @@ public final class WalWriter implements Agent {
     private final SyncObserver observer;
     private final LogTruncator.SnapshotFiles snapshotFiles;
 
-    /** raft's appends and hard states, marks and syncs. */
+    /**
+     * The work in order: a {@link Message} with an append, a {@link HardState}, or a {@link Mark},
+     * {@link Sync} or {@link Shrink}.
+     */
     private final MpscQueue<Object> queue = new MpscQueue<>(QUEUE_MAX);
 
     private final List<Object> batch = new ArrayList<>();
@@ -84,27 +87,39 @@ public final class WalWriter implements Agent {
     private @Nullable Message installing;
 
     private volatile boolean isInstalled;
+
+    /** The last hard state that was written to the log. */
     private HardState written;
 
-    /** raft's last hard state. Its appends repeat it. */
+    /**
+     * The last hard state that raft has handed over. Each append carries one, which is often the
+     * same again.
+     */
     private HardState received;
 
     /** Index of the last entry in the log, whether it is synced or not. */
     private long lastIndex;
 
-    /** The log that a start found may name a higher one, if it has lost its end. */
+    /**
+     * The highest commit index so far. It starts no higher than the last entry, because a log that
+     * has lost its end may name a higher one.
+     */
     private long committedIndex;
 
+    /** The index of the newest snapshot mark. */
     private long markedIndex;
 
     /** When the current batch began; {@link #NOT_WRITING} between batches. */
     private volatile long writingSinceNanos = NOT_WRITING;
 
     /**
+     * Creates the writer. Call {@link #connect} before it runs.
+     *
      * @param log makes entries durable
      * @param storage the raft loop's view of what is stored; it begins at the log's newest mark
      * @param written the hard state that is already in the log
      * @param clock measures the syncs
+     * @param writes records when each batch was written, so that slow calls can be explained
      * @param observer receives the duration of each sync
      * @param snapshotFiles stores files for the leader's snapshots, which older releases need
      */
@@ -129,7 +144,10 @@ public final class WalWriter implements Agent {
         this.committedIndex = Math.min(written.commit(), lastIndex);
     }
 
-    /** Puts something around the log, such as a simulator's record. Only before the first turn. */
+    /**
+     * Replaces the log with a wrapper, for example one with which a simulator records the writes.
+     * Only before the first turn.
+     */
     public void wrapLog(UnaryOperator<EntryLog> wrapper) {
         log = wrapper.apply(log);
     }
@@ -147,14 +165,14 @@ public final class WalWriter implements Agent {
     }
 
     /**
-     * Hands over a storage message from the raft loop. The raft loop must then use the {@link
-     * #waker}.
+     * Hands over a storage message from the raft loop. This wakes nobody, so the raft loop must
+     * then arrange a turn through the {@link #waker}.
      */
     void append(Message message) {
         enqueue(message);
     }
 
-    /** The same for a new commit index. */
+    /** Hands over a hard state with a new commit index. Like {@link #append}, this wakes nobody. */
     void commit(HardState state) {
         enqueue(state);
     }
@@ -231,6 +249,7 @@ public final class WalWriter implements Agent {
 
     @Override
     public int doWork() {
+        // While a snapshot is being installed, the only work is to continue after it.
         if (installing == null ? queue.isEmpty() : !isInstalled) {
             return 0;
         }
@@ -277,7 +296,8 @@ public final class WalWriter implements Agent {
                     mark(snapshot);
                     if (written.commit() < snapshot.index()) {
                         // After a restart, the database can be ahead of the logged commit index. A
-                        // start ignores marks above that, so the same sync also raises it.
+                        // start ignores marks above the commit index, so raise that index with the
+                        // same sync.
                         written = new HardState(written.term(), written.vote(), snapshot.index());
                         log.saveState(written);
                     }
@@ -293,6 +313,7 @@ public final class WalWriter implements Agent {
             writes.end(lastIndex, start + took);
             observer.synced(took, took > SLOW_NANOS);
         }
+        // A batch without a sync is not recorded.
         writes.cancel();
         writingSinceNanos = NOT_WRITING;
         int done = batch.size() + (waiting == null ? 0 : 1);
@@ -315,8 +336,9 @@ public final class WalWriter implements Agent {
             snapshotFiles.save(snapshot);
             mark(snapshot.metadata());
             lastIndex = snapshot.index();
-            // A start ignores a mark above the commit index. If a crash tore the log after the
-            // entries that follow, they would leave a gap.
+            // Raise the commit index before the entries are written, because a start ignores a mark
+            // above it. Otherwise, a crash that tore the log after these entries would leave a gap
+            // before them.
             var _ = write(new HardState(message.term(), message.vote(), snapshot.index()));
             mustSync = true;
         }
@@ -332,6 +354,10 @@ public final class WalWriter implements Agent {
         return (!isRepeated && write(message.hardState())) || mustSync;
     }
 
+    /**
+     * Writes a hard state if it is new. Returns whether it needs a sync, as a new term or vote
+     * does.
+     */
     private boolean write(HardState state) throws IOException {
         received = state;
         if (state.isEmpty() || state.equals(written)) {
@@ -344,7 +370,11 @@ public final class WalWriter implements Agent {
         return mustSync;
     }
 
-    /** A log with a gap cannot be read again, and a committed entry may be the last copy. */
+    /**
+     * Checks that the entries leave no gap and replace no committed entry, and updates {@link
+     * #lastIndex}. A log with a gap cannot be read again, and a committed entry may be the last
+     * copy.
+     */
     private void checkOrder(List<Entry> entries) {
         long first = entries.getFirst().index();
         long last = entries.getLast().index();
@@ -359,7 +389,10 @@ public final class WalWriter implements Agent {
         lastIndex = last;
     }
 
-    /** A member that forgets its term or its vote can elect a second leader. */
+    /**
+     * Checks that a hard state follows the written one, and updates {@link #committedIndex}. A
+     * member that forgets its term or its vote can elect a second leader.
+     */
     private void checkOrder(HardState state) {
         Check.that(
                 Long.compareUnsigned(state.term(), written.term()) >= 0,
@@ -418,6 +451,7 @@ public final class WalWriter implements Agent {
         }
     }
 
+    /** Adds a durable append to raft's storage in memory, and reports it to the raft loop. */
     private void stored(Message message) throws IOException {
         Snapshot snapshot = message.snapshot();
         if (snapshot != null) {

@@ -19,27 +19,28 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Compares the members' keys, which must be the same at the same revision. This runs at the start
- * of a member, and periodically on the leader. If a majority contradicts certain members ({@link
- * HashVote}), it raises the alarm CORRUPT for them. If members differ without a majority, it raises
- * the alarm for member 0, which stands for no one. The alarm stops all writes until an operator
- * disarms it.
+ * Compares the members' keys, which must be the same at the same revision. The checks run when a
+ * member starts, and periodically on the leader. If a majority contradicts certain members ({@link
+ * HashVote}), the leader raises the alarm CORRUPT for them. If members differ without a majority,
+ * it raises the alarm for member 0, which stands for no one. The alarm stops all writes until an
+ * operator disarms it.
  *
  * <p>etcd raises the alarm for every member that differs from the leader, but the leader itself
  * could be wrong.
  *
  * <p>Blocks, so do not call this on a loop's thread. Different checks may run at the same time, but
- * each of them only once.
+ * no check may overlap with itself.
  */
 public final class CorruptionChecks {
     private static final long NOBODY = 0;
-    private static final String NAMED =
+    private static final long CURRENT_REVISION = 0;
+    private static final String REMEDY_FOR_MINORITY =
             "a majority has different keys: remove this member and add it again with an empty data"
                     + " directory";
-    private static final String CHANGED =
+    private static final String REMEDY_FOR_OWN_CHANGE =
             "its keys changed without a write, so its disk or memory is faulty: compare all"
                     + " members before removing it";
-    private static final String UNDECIDED =
+    private static final String REMEDY_WITHOUT_MAJORITY =
             "members have different keys, and no majority tells who is wrong: remove nobody before"
                     + " you have compared all of them";
 
@@ -58,6 +59,8 @@ public final class CorruptionChecks {
     private final InternalProposer proposals;
     private final long timeoutNanos;
     private final Log log;
+
+    /** The revision of the newest compaction at which all members had the same hash. */
     private long lastCheckedRevision;
 
     /**
@@ -78,11 +81,11 @@ public final class CorruptionChecks {
      * members differ, a majority must have the same keys as this one.
      */
     public boolean isConsistentAtStart() throws InterruptedException, MvccException {
-        HashResult own = keys.hash(0);
+        HashResult own = keys.hash(CURRENT_REVISION);
         List<MemberHash> others = peers.at(own.revision());
         HashVote vote = vote(own, others);
         if (vote.isSplit()) {
-            log.error(UNDECIDED, "revision", own.revision());
+            log.error(REMEDY_WITHOUT_MAJORITY, "revision", own.revision());
         }
         warnOfDifferences("found different hash values from remote peer", own, others);
         return !vote.isSplit() && !vote.minority().contains(member.memberId());
@@ -90,33 +93,37 @@ public final class CorruptionChecks {
 
     /** Compares the current keys. Only for the leader. */
     public void checkCurrent() throws InterruptedException, MvccException {
-        HashResult before = keys.hash(0);
+        HashResult before = keys.hash(CURRENT_REVISION);
         List<MemberHash> others = peers.at(before.revision());
+        // This blocks until the member has applied all that the others had applied.
         if (!isUpToDate()) {
             return;
         }
-        HashResult after = keys.hash(0);
+        // Without a write or a compaction in between, the second hash must equal the first.
+        HashResult after = keys.hash(CURRENT_REVISION);
         boolean isOwnChanged =
                 after.hash() != before.hash()
                         && after.revision() == before.revision()
                         && after.compactRevision() == before.compactRevision();
         if (isOwnChanged) {
             log.warn("found hash mismatch", "revision", before.revision());
-            raiseAlarm(member.memberId(), CHANGED);
+            raiseAlarm(member.memberId(), REMEDY_FOR_OWN_CHANGE);
             return;
         }
         warnOfDifferences("same compact revision then hashes must match", before, others);
-        if (!raiseAlarms(vote(before, others)) && !isAnyAhead(others, before, after)) {
+        if (!raiseAlarms(vote(before, others)) && !raiseAlarmIfAnyAhead(others, before, after)) {
             log.info("finished peer corruption check", "number-of-peers-checked", others.size());
         }
     }
 
     /**
-     * This member has applied everything that the others had applied when they responded. If one of
-     * them still has more revisions, then it has executed something that this member rejected, or
-     * vice versa.
+     * Raises the alarm if another member has a later revision or compaction than {@code after}, and
+     * returns whether it did. When this member computed {@code after}, it had applied everything
+     * that the others had applied when they responded. So such a member has executed something that
+     * this member rejected, or vice versa.
      */
-    private boolean isAnyAhead(List<MemberHash> others, HashResult before, HashResult after) {
+    private boolean raiseAlarmIfAnyAhead(
+            List<MemberHash> others, HashResult before, HashResult after) {
         for (MemberHash other : others) {
             if (other.currentRevision() > after.currentRevision()
                     || other.compactRevision() > after.compactRevision()) {
@@ -124,7 +131,7 @@ public final class CorruptionChecks {
                         "revision from follower must be less than or equal to leader's",
                         before,
                         other);
-                raiseAlarm(NOBODY, UNDECIDED);
+                raiseAlarm(NOBODY, REMEDY_WITHOUT_MAJORITY);
                 return true;
             }
         }
@@ -150,6 +157,7 @@ public final class CorruptionChecks {
         log.info("finished compaction hash check", "number-of-hashes-checked", unchecked.size());
     }
 
+    /** Compares compactions until one raises an alarm, or all members agree on one. */
     private void compare(List<HashResult> newestFirst) throws InterruptedException {
         for (HashResult own : newestFirst) {
             List<MemberHash> comparable =
@@ -190,9 +198,9 @@ public final class CorruptionChecks {
     /** Raises the necessary alarms. Returns whether there were any. */
     private boolean raiseAlarms(HashVote vote) {
         if (vote.isSplit()) {
-            raiseAlarm(NOBODY, UNDECIDED);
+            raiseAlarm(NOBODY, REMEDY_WITHOUT_MAJORITY);
         }
-        vote.minority().forEach(memberId -> raiseAlarm(memberId, NAMED));
+        vote.minority().forEach(memberId -> raiseAlarm(memberId, REMEDY_FOR_MINORITY));
         return vote.isSplit() || !vote.minority().isEmpty();
     }
 

@@ -13,10 +13,10 @@ import java.util.stream.Collectors;
  * Determines which members are wrong if their keys differ at the same revision.
  *
  * <p>A member is only considered wrong if more than half of all voters have the same keys and it
- * has different ones. These must be at least two voters, because a single one could itself be
- * wrong. Members that do not respond or are behind count for no side. Learners do not count either,
- * because they have copied their keys from a voter, possibly from the wrong one. Hashes from after
- * different compactions cannot be compared.
+ * has different ones. That majority must have at least two voters, because a single one could
+ * itself be wrong. Members that do not respond or are behind count for no side. Learners do not
+ * count either, because they have copied their keys from a voter, possibly from the wrong one. Two
+ * hashes can only be compared if both members have compacted at the same revision.
  *
  * @param minority the members that are wrong
  * @param isSplit whether members differ without a majority
@@ -24,6 +24,7 @@ import java.util.stream.Collectors;
 record HashVote(List<Long> minority, boolean isSplit) {
     private static final int WITNESSES_MIN = 2;
 
+    /** Identifies the state of a member's keys. Members with equal values have the same keys. */
     private record Keys(long compactRevision, long hash) {}
 
     /**
@@ -46,19 +47,21 @@ record HashVote(List<Long> minority, boolean isSplit) {
         }
         for (Map.Entry<Keys, List<Long>> group : holders.entrySet()) {
             if (group.getValue().stream().filter(voters::contains).count() >= majority) {
-                return new HashVote(against(group.getKey(), holders), false);
+                return new HashVote(
+                        membersDifferingFrom(group.getKey(), holders), /* isSplit= */ false);
             }
         }
         boolean isSplit =
-                holders.keySet().stream().anyMatch(keys -> !against(keys, holders).isEmpty());
+                holders.keySet().stream()
+                        .anyMatch(keys -> !membersDifferingFrom(keys, holders).isEmpty());
         return new HashVote(List.of(), isSplit);
     }
 
-    /** The members with a different hash after the same compaction. */
-    private static List<Long> against(Keys right, Map<Keys, List<Long>> holders) {
+    /** Returns the members that have the same compaction as {@code keys}, but a different hash. */
+    private static List<Long> membersDifferingFrom(Keys keys, Map<Keys, List<Long>> holders) {
         return holders.entrySet().stream()
-                .filter(group -> group.getKey().compactRevision() == right.compactRevision())
-                .filter(group -> group.getKey().hash() != right.hash())
+                .filter(group -> group.getKey().compactRevision() == keys.compactRevision())
+                .filter(group -> group.getKey().hash() != keys.hash())
                 .flatMap(group -> group.getValue().stream())
                 .sorted()
                 .toList();

@@ -1,9 +1,10 @@
 package dev.plinth.server.replication.hashes;
 
 /**
- * Another member's hash of its keys at a revision.
+ * A member's hash of its keys at a revision.
  *
- * @param currentRevision its current revision at that time
+ * @param currentRevision the member's latest revision at the time of hashing, which may be later
+ *     than the hashed one
  * @param hash CRC-32C as an unsigned 32-bit number
  * @param compactRevision the compaction revision at the time of hashing; -1 if there was no
  *     compaction

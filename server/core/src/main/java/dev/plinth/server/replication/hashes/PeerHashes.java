@@ -26,7 +26,10 @@ public final class PeerHashes {
         this.ask = ask;
     }
 
-    /** The responses of all members that responded. */
+    /**
+     * Asks the other members one after another for their hash at the revision. Leaves out those
+     * that give none.
+     */
     List<MemberHash> at(long revision) throws InterruptedException {
         List<MemberHash> hashes = new ArrayList<>();
         for (ClusterMember other : member.members()) {

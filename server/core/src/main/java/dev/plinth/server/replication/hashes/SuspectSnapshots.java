@@ -22,17 +22,23 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>But a cluster that commits nothing cannot even disarm the alarm. In that state, a voter gets
  * the snapshot if it is new and so has no keys to lose, or if the operator has allowed it. The
- * receiver becomes a suspect too, so that it does not pass the keys on.
+ * alarm is then raised for the receiver too, so that it does not pass the keys on.
  */
 public final class SuspectSnapshots implements PinnedStates.Guard {
-    /** For how many election timeouts a probe may wait for a quorum. */
+    /**
+     * For how many election timeouts a probe may wait for a quorum. A probe is a log entry without
+     * effect, which tests whether the cluster can commit.
+     */
     private static final int PROBE_ELECTIONS = 2;
 
     private static final long NO_PROBE = -1;
 
     private final LocalMember member;
     private final AlarmStore alarms;
+
+    /** Whether the operator allows a snapshot for a voter that already has keys. */
     private final boolean mayOverwrite;
+
     private final boolean publishesNames;
     private final long probeNanos;
     private final Clock clock;
@@ -42,6 +48,8 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
     private long probedIndex = NO_PROBE;
 
     private long probedAtNanos;
+
+    /** Whether nothing was committed between the last two probes. */
     private boolean hasProbeFailed;
 
     /**
@@ -76,7 +84,7 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
                         .findAny()
                         .orElse(null);
         if (receiver == null || receiver.isLearner() || !commitsNothing()) {
-            throw new SuspectKeysException("");
+            throw new SuspectKeysException(/* remedy= */ "");
         }
         if (!isNew(receiver) && !mayOverwrite) {
             String name = receiver.name().isEmpty() ? MemberIds.text(receiverId) : receiver.name();
@@ -93,19 +101,20 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
                 "remote-peer-id",
                 MemberIds.text(receiverId));
         if (!alarms.suspects(receiverId)) {
-            suspect(receiverId);
+            raiseAlarm(receiverId);
         }
     }
 
+    /** Whether the voter has never served a client, which its missing name shows. */
     private boolean isNew(ClusterMember voter) {
         return publishesNames && voter.name().isEmpty();
     }
 
     /**
-     * Whether nothing has been committed since a probe, which is an entry without effect. Proposes
-     * the next probe when it is due. Connections would not tell, since a voter whose disk hangs
-     * still responds. raft repeats a refused snapshot, so a later call sees what became of the
-     * probe.
+     * Returns whether a probe has timed out and nothing has been committed since. Also proposes the
+     * next probe when it is due, without waiting for it: raft asks again for a refused snapshot, so
+     * a later call sees the result. The state of the connections cannot replace a probe, because a
+     * voter whose disk hangs still responds.
      */
     private synchronized boolean commitsNothing() {
         long committed = member.committedIndex();
@@ -123,7 +132,7 @@ public final class SuspectSnapshots implements PinnedStates.Guard {
      * Proposes the alarm CORRUPT for a member. The entry waits in the log, and is committed as soon
      * as the receiver has caught up.
      */
-    private void suspect(long id) {
+    private void raiseAlarm(long id) {
         AlarmRequest alarm =
                 AlarmRequest.newBuilder()
                         .setAction(AlarmRequest.AlarmAction.ACTIVATE)

@@ -17,39 +17,47 @@ import java.util.function.LongPredicate;
  * Replaces a leader whose process has ended, without waiting for the election timeout.
  *
  * <p>The transport notices a crashed process within milliseconds, because its connections close and
- * its address refuses new ones. The followers then forget the leader. From then on they vote for
- * another one, and new proposals wait for it instead of being sent to the old one and lost. The
- * followers campaign one after another, so that they do not split the votes. Members that have
- * finished their warm-up go first.
+ * its address refuses new ones. It reports that to {@link #ended}, and the followers then forget
+ * the leader. From then on they vote for another one, and new proposals wait for it instead of
+ * being sent to the old one and lost. The followers campaign one after another, so that they do not
+ * split the votes. Members that have finished their warm-up go before those that are still
+ * <em>cold</em>.
  *
- * <p>The report can be wrong. If only this member got it, the leader's next heartbeat makes it
- * known again, and the other members do not vote against a leader that they hear. If all got it,
+ * <p>The report can be wrong. If only this member got it, it follows the leader again after the
+ * next heartbeat, and the other members do not vote against a leader that they hear. If all got it,
  * the old leader lives on beside the new one and may renew leases. A new Plinth leader extends the
  * leases enough to cover that, but an etcd does not. So until the election timeout, this member
- * only votes for candidates whose requests have Plinth's mark.
+ * only votes for candidates whose requests are {@link #marked} as coming from Plinth.
  *
  * <p>The members of a group that has just started have no leader either, and use the same order if
  * they are told to {@link #campaignAtStart}.
  *
- * <p>A learner never campaigns, so raft lets it believe in its last leader for ever. Here it gives
- * up a leader that is silent for the election timeout, as a voter does.
+ * <p>A learner never campaigns, so raft lets it believe in its last leader for ever. This class
+ * makes it give up a leader that is silent for the election timeout, as a voter does.
  *
  * <p>Only the raft loop uses this.
  */
 public final class FastFailover {
+    /** The time between the campaigns of two members that follow each other in the order. */
     private static final int TICKS_APART = 2;
+
+    /** The multiplier of the hash in {@link #rank}. */
     private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
 
     /**
-     * The mark: the context of a Plinth member's request for votes. etcd ignores every context
-     * there but that of a transfer.
+     * Marks a request for votes as coming from Plinth, whose new leader makes the leases outlast
+     * the old leader's renewals. It is sent in the request's {@code context} field. etcd ignores
+     * every value there except the one for a transfer of the leadership.
      */
     private static final Bytes OUTLASTS_OLD_LEADER = Bytes.utf8("OutlastsOldLeader");
 
     private final boolean isPreVote;
     private final int electionTicks;
 
-    /** Decides the order of the campaigns; 0 for the order of the IDs. */
+    /**
+     * Shuffles the order of the campaigns. It is 0 unless {@link #amongMany} was called, and
+     * members then campaign in the order of their IDs.
+     */
     private long groupId;
 
     /**
@@ -84,6 +92,7 @@ public final class FastFailover {
      * between two campaigns: see {@link #givesWay}.
      */
     public void amongMany(long id) {
+        // The lowest bit is set, because 0 would mean that this method was not called.
         groupId = id | 1;
     }
 
@@ -109,11 +118,17 @@ public final class FastFailover {
         }
     }
 
+    /**
+     * Starts the election timeout of {@link #isEarly}, and schedules this member's campaign.
+     *
+     * @param goesFirst whether a candidate campaigns before this member
+     */
     private void plan(RawNode node, List<Long> candidates, LongPredicate goesFirst) {
         isStarting = false;
         earlyTicks = electionTicks;
         if (isPreVote && candidates.contains(node.basicStatus().id())) {
             long earlier = candidates.stream().filter(goesFirst::test).count();
+            // The first member in the order campaigns at the next tick.
             ticksLeft = 1 + TICKS_APART * Math.toIntExact(earlier);
         }
     }
@@ -122,6 +137,7 @@ public final class FastFailover {
         return Long.compareUnsigned(rank(id), rank(other)) < 0;
     }
 
+    /** A member's place in the order of the campaigns. The lowest unsigned value goes first. */
     private long rank(long id) {
         if (groupId == 0) {
             return id;
@@ -131,9 +147,10 @@ public final class FastFailover {
     }
 
     /**
-     * Keeps two campaigns of a group {@link #amongMany} from splitting the votes. A member drops
-     * its plan when a rival with a log as long as its own has begun. If both have begun, the one
-     * whose turn is first ignores the other.
+     * Handles a rival's request so that two campaigns do not split the votes. This only has an
+     * effect after {@link #amongMany}. A member cancels its planned campaign when a rival whose log
+     * is at least as long has begun. If both have begun, the one whose turn is first ignores the
+     * other's pre-vote, unless the other has the longer log.
      *
      * @return whether raft may see this request for a vote or pre-vote
      */
@@ -155,7 +172,8 @@ public final class FastFailover {
             return true;
         }
         if (role == Role.PRE_CANDIDATE) {
-            // The rival may still have followed the old leader when it was asked.
+            // Ask for pre-votes again: the rival may still have followed the old leader when the
+            // first request arrived.
             try {
                 node.campaign();
             } catch (RaftException _) {
@@ -165,7 +183,12 @@ public final class FastFailover {
         return false;
     }
 
-    /** Handles the report that a member's process has ended. */
+    /**
+     * Handles the report that a member's process has ended. If that member is the leader, forgets
+     * it and plans a campaign.
+     *
+     * @param isCold whether a member is still warming up
+     */
     public void ended(
             RawNode node,
             long memberId,
@@ -185,7 +208,10 @@ public final class FastFailover {
         plan(node, members.voters().stream().filter(id -> id != memberId).toList(), goesFirst);
     }
 
-    /** Whether this member should campaign now. Call this once per tick. */
+    /**
+     * Counts down the timers, and returns whether this member should campaign now. Call this once
+     * per tick.
+     */
     public boolean tick(RawNode node) {
         if (isEarly()) {
             earlyTicks = node.basicStatus().softState().lead() == 0 ? earlyTicks - 1 : 0;
@@ -225,13 +251,17 @@ public final class FastFailover {
         return earlyTicks > 0;
     }
 
-    /** Whether raft may see this request for a vote or pre-vote. */
+    /**
+     * Whether raft may see this request for a vote or pre-vote. While {@link #isEarly} is true, the
+     * request must have a context: Plinth's mark, or that of a transfer.
+     */
     public boolean mayConsider(Message request) {
         return !isEarly() || request.context().length() > 0;
     }
 
     /**
-     * This member's request for a vote or pre-vote, in the form that {@link #mayConsider} needs.
+     * Returns this member's request for a vote or pre-vote with the mark that {@link #mayConsider}
+     * looks for. A request that already has a context keeps it.
      */
     public static Message marked(Message request) {
         return request.context().length() > 0

@@ -19,7 +19,7 @@ public final class LateHeartbeats {
 
     /**
      * @param intervalNanos time between two heartbeats
-     * @param onLate called for each late one
+     * @param onLate called for each late heartbeat
      */
     public LateHeartbeats(long intervalNanos, Runnable onLate, Log log) {
         this.intervalNanos = intervalNanos;
@@ -27,6 +27,7 @@ public final class LateHeartbeats {
         this.log = log;
     }
 
+    /** Records a heartbeat to a member, and warns if it is late. */
     public void sent(long memberId, long nowNanos) {
         Long last = lastSentNanos.put(memberId, nowNanos);
         long exceeded = last == null ? 0 : nowNanos - last - 2 * intervalNanos;
@@ -50,7 +51,7 @@ public final class LateHeartbeats {
         }
     }
 
-    /** Lets the next heartbeats be this much later. */
+    /** Allows the next heartbeat to each member to come {@code nanos} later without a warning. */
     public void allow(long nanos) {
         lastSentNanos.replaceAll((_, last) -> last + nanos);
     }

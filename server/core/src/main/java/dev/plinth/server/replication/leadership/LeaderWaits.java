@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Callers that wait until a certain member is the leader. Any thread. */
+/** Keeps track of the callers that wait until a certain member is the leader. Any thread. */
 public final class LeaderWaits {
     private record Wait(long memberId, CompletableFuture<Void> done) {}
 
@@ -18,7 +18,9 @@ public final class LeaderWaits {
         return wait.done();
     }
 
-    /** Reports the current leader; 0 if there is none. */
+    /**
+     * Completes the waits for this member, which is the current leader; 0 if there is no leader.
+     */
     public void leaderIs(long memberId) {
         for (Wait wait : waits) {
             if (wait.memberId() == memberId) {

@@ -30,11 +30,14 @@ public final class StalledDiskHandover {
     private final long limitNanos;
     private final LongPredicate isCold;
     private final Log log;
+
+    /** Whether a transfer has already been tried during this stall. */
     private boolean isRetry;
 
     /**
      * @param writingNanos how long the log's current write has been running; 0 if there is none
      * @param limitNanos after this time, the disk counts as hanging
+     * @param isCold whether a member's process is still warming up
      */
     public StalledDiskHandover(
             LongSupplier writingNanos, long limitNanos, LongPredicate isCold, Log log) {
@@ -44,6 +47,7 @@ public final class StalledDiskHandover {
         this.log = log;
     }
 
+    /** Begins a transfer if this member leads, its write hangs, and no transfer is running. */
     public void tick(RawNode node) {
         long running = writingNanos.getAsLong();
         if (running < limitNanos) {
@@ -61,15 +65,18 @@ public final class StalledDiskHandover {
         }
         // If no voter has responded since the last quorum check, the next tick tries again.
         LongPredicate responds = id -> hasResponded(status, id);
-        OptionalLong best = SuccessorRanking.best(status, own.match() + 1, responds);
+        // The successor must have the first entry that this member has not stored.
+        long firstUnstored = own.match() + 1;
+        OptionalLong best = SuccessorRanking.best(status, firstUnstored, responds);
         if (best.isPresent()) {
-            // The first attempt prefers a warm voter. Its disk may have stopped since, so a retry
+            // The first attempt prefers a voter that has finished its warm-up. Its disk may have
+            // stopped since, so a retry
             // chooses only by the length of the logs.
             long successor =
                     isRetry
                             ? best.getAsLong()
                             : SuccessorRanking.preferWarm(
-                                    status, best.getAsLong(), own.match() + 1, isCold, responds);
+                                    status, best.getAsLong(), firstUnstored, isCold, responds);
             isRetry = true;
             log.warn(
                     "a write to the log hangs; transferring leadership to a member that has stored"

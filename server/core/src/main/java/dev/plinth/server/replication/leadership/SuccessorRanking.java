@@ -22,15 +22,18 @@ public final class SuccessorRanking {
     private SuccessorRanking() {}
 
     /**
-     * Chooses the successor of a leader that cannot stay. It should have stored the committed
-     * entries, and be fit to lead. But any connected voter is better than waiting for an election.
+     * Chooses the successor of a leader that cannot stay. The successor should have stored the
+     * entries up to the index {@code committed}, and be fit to lead. But any connected voter is
+     * better than waiting for an election.
      *
-     * @param fit the members that the steward has found fit to lead
+     * @param fit the members that the steward, which watches their health, has found fit to lead
      * @param tried the target of the last attempt, which is only chosen if no other voter is as
      *     good; 0 for none
+     * @param isReached whether a member is connected
      */
     public static OptionalLong choose(
             Status status, long committed, Set<Long> fit, long tried, LongPredicate isReached) {
+        // From the strictest conditions to the weakest. The first that some voter meets decides.
         return Stream.of(
                         best(
                                 status,
@@ -39,14 +42,16 @@ public final class SuccessorRanking {
                         best(status, committed, isReached.and(fit::contains)),
                         best(status, committed, isReached.and(id -> id != tried)),
                         best(status, committed, isReached),
-                        best(status, 0, isReached))
+                        best(status, /* matchMin= */ 0, isReached))
                 .flatMapToLong(OptionalLong::stream)
                 .findFirst();
     }
 
     /**
      * Like {@link #choose}, but only among the voters that have stored the entry {@code stored} and
-     * that the alarm CORRUPT does not suspect; empty if there is none.
+     * that pass {@code isTrusted}; empty if there is none.
+     *
+     * @param isTrusted whether a member is connected, and the alarm CORRUPT does not suspect it
      */
     public static OptionalLong chooseTrusted(
             Status status, long stored, Set<Long> fit, long tried, LongPredicate isTrusted) {
@@ -55,10 +60,12 @@ public final class SuccessorRanking {
     }
 
     /**
-     * If the chosen successor is still warming up, replaces it with a warm voter whose disk is
-     * equally known to work.
+     * If the chosen successor is still warming up, replaces it with a voter that has finished its
+     * warm-up. That voter must have stored the entry {@code fresh}, or at least as much of the log
+     * as {@code chosen}.
      *
      * @param fresh the index of an entry that only voters with a working disk have
+     * @param isCold whether a member is still warming up
      * @param isAsGood whether a voter is connected, and no worse in other respects
      * @return {@code chosen} if it is warm, or if there is no such voter
      */
@@ -80,7 +87,7 @@ public final class SuccessorRanking {
     /**
      * The best voter other than this member; empty if there is none.
      *
-     * @param matchMin minimum index that it must have stored
+     * @param matchMin the index up to which the voter must have stored the log
      * @param isReached whether a member is connected
      */
     static OptionalLong best(Status status, long matchMin, LongPredicate isReached) {

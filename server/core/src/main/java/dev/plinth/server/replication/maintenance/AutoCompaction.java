@@ -27,14 +27,17 @@ public final class AutoCompaction {
     /** Decides which revision to compact. */
     private interface Policy {
         /**
-         * Called in each turn.
+         * Decides whether a compaction is due. Each turn calls this, also on a follower, and the
+         * policy may record the current revision.
          *
-         * @return the revision to compact; 0 for none
+         * @return the revision to compact; 0 or less for none
          */
-        long due(long revision, long nowNanos);
+        long due(long currentRevision, long nowNanos);
 
+        /** Records that the history has been compacted at this revision. */
         void compacted(long revision, long nowNanos);
 
+        /** The policy's name in log lines. */
         String mode();
 
         /** The field of log lines that says how much history is kept. */
@@ -67,8 +70,8 @@ public final class AutoCompaction {
     }
 
     /**
-     * Keeps the history of a time period. It records the current revision ten times per period, but
-     * at least ten times per hour.
+     * Keeps the history of a time period. It records the current revision ten times per period, or
+     * ten times per hour if the period is longer than an hour.
      */
     public static AutoCompaction periodic(
             LocalMember member,
@@ -157,9 +160,12 @@ public final class AutoCompaction {
     private static final class Periodic implements Policy {
         private final long periodNanos;
         private final int samplesMax;
+
+        /** The revision at each turn of the last period, oldest first. */
         private final ArrayDeque<Long> samples = new ArrayDeque<>();
-        private volatile long lastRevision;
-        private volatile long lastNanos;
+
+        private volatile long lastCompactedRevision;
+        private volatile long lastCompactedNanos;
 
         /** The first compaction comes after a whole period, the next ones after an hour at most. */
         private volatile long pauseNanos;
@@ -167,17 +173,21 @@ public final class AutoCompaction {
         Periodic(long periodNanos, long nowNanos) {
             this.periodNanos = periodNanos;
             this.pauseNanos = periodNanos;
-            this.lastNanos = nowNanos;
+            this.lastCompactedNanos = nowNanos;
             long interval = Math.max(1, Math.min(periodNanos, HOUR_NANOS) / SAMPLES_PER_PERIOD);
+            // One sample more than a period has intervals, so that the oldest is a whole period
+            // old.
             this.samplesMax = (int) Math.min(Integer.MAX_VALUE - 1, periodNanos / interval) + 1;
         }
 
         @Override
-        public long due(long revision, long nowNanos) {
+        public long due(long currentRevision, long nowNanos) {
             Long oldest = samples.peekFirst();
             boolean isDue =
-                    oldest != null && nowNanos - lastNanos >= pauseNanos && oldest != lastRevision;
-            samples.addLast(revision);
+                    oldest != null
+                            && nowNanos - lastCompactedNanos >= pauseNanos
+                            && oldest != lastCompactedRevision;
+            samples.addLast(currentRevision);
             if (samples.size() > samplesMax) {
                 samples.removeFirst();
             }
@@ -186,8 +196,8 @@ public final class AutoCompaction {
 
         @Override
         public void compacted(long revision, long nowNanos) {
-            lastRevision = revision;
-            lastNanos = nowNanos;
+            lastCompactedRevision = revision;
+            lastCompactedNanos = nowNanos;
             pauseNanos = Math.min(periodNanos, HOUR_NANOS);
         }
 
@@ -204,16 +214,16 @@ public final class AutoCompaction {
 
     private static final class ByRevision implements Policy {
         private final long revisions;
-        private volatile long lastRevision;
+        private volatile long lastCompactedRevision;
 
         ByRevision(long revisions) {
             this.revisions = revisions;
         }
 
         @Override
-        public long due(long revision, long nowNanos) {
-            long due = revision - revisions;
-            return due == lastRevision ? 0 : due;
+        public long due(long currentRevision, long nowNanos) {
+            long due = currentRevision - revisions;
+            return due == lastCompactedRevision ? 0 : due;
         }
 
         @Override
@@ -228,7 +238,7 @@ public final class AutoCompaction {
 
         @Override
         public void compacted(long revision, long nowNanos) {
-            lastRevision = revision;
+            lastCompactedRevision = revision;
         }
     }
 }

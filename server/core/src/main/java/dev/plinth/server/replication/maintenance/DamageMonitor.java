@@ -15,10 +15,10 @@ import java.io.IOException;
  * more entries because they need the page. And it restarts the member if a leader's snapshot is
  * waiting to be installed. One thread.
  *
- * <p>A single member that has stalled can serve linearizable reads, because it has acknowledged
- * nothing beyond its state. After a restart it no longer knows that: the log may have entries that
- * it acknowledged before the page was damaged. So it notes the index in a file, which the next
- * start removes before it can acknowledge anything.
+ * <p>The only member of a cluster can, even after it has stalled, serve linearizable reads, because
+ * it has acknowledged nothing beyond its state. After a restart it no longer knows that: the log
+ * may have entries that it acknowledged before the page was damaged. So it notes its applied index
+ * in a file, which the next start removes before it can acknowledge anything.
  */
 public final class DamageMonitor {
     private static final String WAYS_OUT =
@@ -27,18 +27,19 @@ public final class DamageMonitor {
 
     private final ConsensusMember member;
     private final ApplyLoop apply;
-    private final PageDamage pages;
+    private final PageDamage damagedPages;
     private final Compactor compactor;
     private final MarkFile stall;
     private final Runnable startAgain;
     private final Log log;
     private boolean isIndexSaved;
     private boolean isStallNoted;
-    private boolean isTold;
+    private boolean isDamageLogged;
     private boolean isRestarting;
 
     /**
-     * Call this before the member's loops start.
+     * Reads and removes the file {@code stall}, if an earlier run has left it. Call this before the
+     * member's loops start.
      *
      * @param stall the file that records the index at which the member has stalled
      * @param startAgain restarts the member
@@ -53,7 +54,7 @@ public final class DamageMonitor {
             throws IOException {
         this.member = consensus.member();
         this.apply = consensus.applyLoop();
-        this.pages = pages;
+        this.damagedPages = pages;
         this.compactor = compactor;
         this.stall = stall;
         this.startAgain = startAgain;
@@ -62,6 +63,7 @@ public final class DamageMonitor {
             String index = stall.text();
             stall.clear();
             if (index.matches("[0-9]{1,18}")) {
+                // Tell the member that it has acknowledged no entry after this index.
                 member.completeAt(Long.parseLong(index));
             }
         }
@@ -69,17 +71,18 @@ public final class DamageMonitor {
 
     /** Checks the damage once, and takes each step that has become due. */
     public void turn() {
-        boolean hasDamage = pages.pages() > 0;
+        boolean hasDamage = damagedPages.pages() > 0;
         if (hasDamage && !isIndexSaved) {
             saveIndex();
         }
         isIndexSaved = hasDamage;
         String damage = member.damage();
+        // "Complete" means that the stalled member still has every acknowledged write.
         if (!isStallNoted && member.isStalledComplete()) {
             isStallNoted = true;
             noteStall();
         }
-        if (damage != null && !isTold) {
+        if (damage != null && !isDamageLogged) {
             log.error(
                     "this member takes no more writes, because they need a damaged page; it still serves reads",
                     "error",
@@ -87,7 +90,7 @@ public final class DamageMonitor {
                     "remedy",
                     WAYS_OUT);
         }
-        isTold = damage != null;
+        isDamageLogged = damage != null;
         if (apply.isSnapshotWaiting() && !isRestarting) {
             isRestarting = true;
             startAgain.run();

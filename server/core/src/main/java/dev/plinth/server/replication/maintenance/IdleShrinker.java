@@ -8,13 +8,15 @@ import java.io.IOException;
 
 /**
  * Shrinks a store after a burst of writes, if its log is elastic, which means that its files grow
- * and shrink with the load. This frees its buffers, its entries in memory, and the files of its
- * log. It sends nothing to other members. One thread.
+ * and shrink with the load. This frees the store's buffers, the log entries in memory, and the
+ * log's files. It sends nothing to other members. One thread.
  */
 public final class IdleShrinker {
     private final WriteAheadLog wal;
     private final Consensus consensus;
     private final BackendSlot backend;
+
+    /** The applied index when the log was last shrunk. */
     private long shrunkIndex;
 
     public IdleShrinker(WriteAheadLog wal, Consensus consensus, BackendSlot backend) {
@@ -23,8 +25,12 @@ public final class IdleShrinker {
         this.backend = backend;
     }
 
-    /** Call this about twice a minute. A later purge deletes the files that it has released. */
+    /**
+     * Shrinks the store unless its log is busy. Call this about twice a minute. The log's files are
+     * only released here; a later purge deletes them.
+     */
     public void turn() throws IOException {
+        // Compares the log's size with what it has written since the last turn.
         Load load = wal.review();
         if (load == Load.BUSY) {
             return;

@@ -32,10 +32,19 @@ public final class InternalProposer {
      */
     public void propose(
             int field, MessageLite request, Consumer<@Nullable RefusedException> outcome) {
-        propose(field, request, Caller.NOBODY, false, 0, outcome);
+        propose(
+                field,
+                request,
+                Caller.NOBODY,
+                /* isPriority= */ false,
+                /* leadersTerm= */ 0,
+                outcome);
     }
 
-    /** Like the method above, but returns a stage, which fails with a {@link RefusedException}. */
+    /**
+     * Proposes a request that needs no permissions. The stage completes when the request has been
+     * executed, or fails with a {@link RefusedException}.
+     */
     public CompletionStage<Void> executed(int field, MessageLite request) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         propose(
@@ -52,8 +61,9 @@ public final class InternalProposer {
     }
 
     /**
-     * Writes an entry that changes nothing, in etcd and in every release. An idle cluster shows in
-     * no other way whose disk works. Completes when this member has applied the entry.
+     * Proposes an entry that changes nothing, in etcd and in every release of Plinth: it only lists
+     * the alarms. A member that stores it shows that its disk works, which an idle cluster would
+     * not reveal otherwise. Completes when this member has applied the entry.
      */
     public CompletionStage<Void> probe() {
         CompletableFuture<Void> done = new CompletableFuture<>();
@@ -83,7 +93,10 @@ public final class InternalProposer {
         return done;
     }
 
-    /** Completes once the member has applied all that is committed now. */
+    /**
+     * Waits for a read barrier: the stage completes once this member has applied all that is
+     * committed now. Proposes nothing.
+     */
     public CompletionStage<Void> afterBarrier() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         member.readBarrier(

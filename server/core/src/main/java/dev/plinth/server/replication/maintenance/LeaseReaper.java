@@ -19,11 +19,11 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 
 /**
- * On the leader, proposes revoking expired leases and saving checkpoints of the others. Before each
- * round, it confirms the leadership, and every proposal is only valid in the term in which the
- * lease was found to be due. Otherwise, a leader that was cut off could end leases that the new
- * leader has renewed, either directly or because its proposals are forwarded after it has become a
- * follower.
+ * On the leader, proposes revoking expired leases, and checkpoints that save the remaining time of
+ * the other leases. Before it proposes, it confirms the leadership, and every proposal is only
+ * valid in the term in which the lease was found to be due. Otherwise, a leader that was cut off
+ * could end leases that the new leader has renewed, either directly or because its proposals are
+ * forwarded after it has become a follower.
  */
 public final class LeaseReaper {
     private static final int REVOKES_IN_FLIGHT_MAX = 16;
@@ -66,8 +66,12 @@ public final class LeaseReaper {
         return expired.sum();
     }
 
-    /** Runs one round. */
+    /**
+     * Proposes the revocations and checkpoints that are due, unless earlier revocations are still
+     * in flight.
+     */
     public void turn() {
+        // Only the leader's lessor is primary, which means that it tracks the leases' time.
         if (!lessor.isPrimary() || inFlight.get() > 0) {
             return;
         }
@@ -102,10 +106,10 @@ public final class LeaseReaper {
             proposeCheckpoints(checkpoints.subList(from, to), work.term());
         }
         expired.add(work.expired().size());
-        int first = Math.min(work.expired().size(), REVOKES_IN_FLIGHT_MAX);
+        int chains = Math.min(work.expired().size(), REVOKES_IN_FLIGHT_MAX);
         Revocations queue = new Revocations(work.expired(), work.term());
-        for (int i = 0; i < first; i++) {
-            queue.next();
+        for (int i = 0; i < chains; i++) {
+            queue.revokeNext();
         }
     }
 
@@ -121,28 +125,28 @@ public final class LeaseReaper {
                 InternalRaftRequest.LEASE_CHECKPOINT_FIELD_NUMBER,
                 request.build(),
                 Caller.NOBODY,
-                false,
+                /* isPriority= */ false,
                 term,
                 _ -> {});
     }
 
     /**
-     * Revokes leases. Each first call of {@link #next} starts a chain of requests, which runs in
-     * parallel with the others. A failure ends its chain. Later, the lessor reports the remaining
-     * leases again.
+     * Revokes a list of leases. Each call of {@link #revokeNext} from outside starts a chain, in
+     * which every successful revocation begins the next one. The chains run in parallel. A failure
+     * ends its chain. Later, the lessor reports the remaining leases again.
      */
     private final class Revocations {
         private final List<Long> leases;
         private final long term;
-        private final AtomicInteger at = new AtomicInteger();
+        private final AtomicInteger nextIndex = new AtomicInteger();
 
         Revocations(List<Long> leases, long term) {
             this.leases = leases;
             this.term = term;
         }
 
-        void next() {
-            int i = at.getAndIncrement();
+        void revokeNext() {
+            int i = nextIndex.getAndIncrement();
             if (i >= leases.size()) {
                 return;
             }
@@ -156,7 +160,7 @@ public final class LeaseReaper {
                     refusal -> {
                         inFlight.decrementAndGet();
                         if (refusal == null) {
-                            next();
+                            revokeNext();
                         } else {
                             log.warn(
                                     "failed to revoke lease",

@@ -31,8 +31,8 @@ public final class MemberPublisher {
     private boolean isDone;
 
     /**
-     * @param retryNanos the request timeout, only for the log: {@code member} fails the proposal
-     *     after this time, and the next turn tries again
+     * @param retryNanos the request timeout, used only in log lines: {@code member} fails the
+     *     proposal after this time, and the next turn tries again
      * @param announced runs once, in a turn, when the cluster knows the member and clients can be
      *     served
      */
@@ -53,11 +53,11 @@ public final class MemberPublisher {
     }
 
     /**
-     * Proposes the attributes, unless that is already done or in progress, or there is no leader.
-     * Returns true once clients can be served.
+     * Proposes the member's attributes, which are its name and client URLs, unless that is already
+     * done or in progress, or there is no leader. Returns true once clients can be served.
      */
     public boolean turn() {
-        // A member that cannot write can still serve reads.
+        // A member with a damaged page cannot propose its attributes, but can still serve reads.
         if (isPublished || member.damage() != null) {
             reportWhenServable();
         } else if (!isUnderWay && member.leaderId() != 0) {
@@ -103,7 +103,7 @@ public final class MemberPublisher {
             }
         }
 
-        /** The proposal fails too, and we try both again. */
+        /** Does nothing: if the proposal fails too, the next turn tries both again. */
         @Override
         public void failed(RefusedException reason) {}
     }
@@ -137,6 +137,7 @@ public final class MemberPublisher {
         isPublished = true;
     }
 
+    /** Formats the attributes for log lines, as Go prints a struct. */
     private String attributes() {
         return "{Name:" + name + " ClientURLs:[" + String.join(" ", clientUrls) + "]}";
     }

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Implements {@code --root-password-file}: switches authentication on before a member serves its
  * first client, with the requests that an administrator would send. They carry no credentials. So
- * once any member has succeeded, the rest are refused, and a password that was changed later stays
- * as it is.
+ * once any member has switched it on, the other members' requests are refused, and a password that
+ * was changed later stays as it is.
  */
 public final class RootUserBootstrap {
     private static final String ROOT = "root";
@@ -35,7 +35,7 @@ public final class RootUserBootstrap {
     private final Log log;
 
     /**
-     * @param password root's; null to leave authentication as it is
+     * @param password the password of the user root; null to leave authentication as it is
      */
     public RootUserBootstrap(
             LocalMember member,
@@ -64,6 +64,7 @@ public final class RootUserBootstrap {
             switchOn(passwords.hash(password));
             log.info("switched authentication on, with the password in --root-password-file");
         } catch (RefusedException e) {
+            // A refusal is no error if another member has switched authentication on meanwhile.
             if (!auth.isEnabled()) {
                 throw new StartException("cannot switch authentication on: " + e.getMessage(), e);
             }

@@ -3,7 +3,7 @@
  * expired leases, and automatic compaction.
  *
  * <p>Like clients, these tasks propose through {@code LocalMember}. One thread runs them all, so
- * they must not block.
+ * they must not block. Only {@code RootUserBootstrap} blocks, once, while the member starts.
  */
 @NullMarked
 package dev.plinth.server.replication.maintenance;

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Changes the membership and the leader. Any thread; nothing blocks. A stage only ever fails with a
- * {@link RefusedException}. A successful change returns the members after it.
+ * Changes the membership and the leader. Any thread; nothing blocks. A returned stage only ever
+ * fails with a {@link RefusedException}. A successful change returns the members after it.
  */
 public interface ClusterCalls {
     /**
@@ -55,11 +55,12 @@ public interface ClusterCalls {
     CompletionStage<Void> transferLeadership(long target);
 
     /**
-     * Lets the keyspaces' raft groups check and refuse all later changes. An implementation that
-     * makes no changes ignores them.
+     * Lets the keyspaces' raft groups check and refuse all later changes of the membership. The
+     * default does nothing, which suits an implementation that makes no such changes.
      */
     default void guardWith(DependentGroups dependents) {}
 
+    /** The groups that were given to {@link #guardWith}. The default has none. */
     default DependentGroups dependents() {
         return DependentGroups.NONE;
     }

@@ -10,13 +10,15 @@ import java.util.function.Supplier;
 
 /**
  * The raft groups of keyspaces, which run on the cluster's members. They can refuse a change of the
- * membership that would cost one of them its quorum. Any thread; nothing blocks. A stage fails with
- * a {@link RefusedException} that names the groups in the way.
+ * membership that would cost one of them its quorum. Any thread; nothing blocks. A check
+ * <em>passes</em> if its stage completes normally. Otherwise, the stage fails with a {@link
+ * RefusedException} that names the groups in the way. The defaults are for a cluster without
+ * keyspaces, and refuse nothing.
  */
 public interface DependentGroups {
     DependentGroups NONE = new DependentGroups() {};
 
-    /** Passes if a member may get a vote before it has run. */
+    /** Passes if a new member may be added as a voter, although it has not started yet. */
     default CompletionStage<Void> checkNewVoter() {
         return CompletableFuture.completedStage(null);
     }
@@ -39,7 +41,7 @@ public interface DependentGroups {
     /**
      * Takes a member out of all groups, and then out of the cluster.
      *
-     * @param fromCluster does the latter
+     * @param fromCluster removes the member from the cluster, and returns the remaining members
      */
     default CompletionStage<List<ClusterMember>> remove(
             long id, Supplier<CompletionStage<List<ClusterMember>>> fromCluster) {

@@ -23,9 +23,10 @@ public interface LeaseCalls {
     CompletionStage<LeaseTimeToLive> timeToLive(long id, boolean withKeys);
 
     /**
-     * Like the method above, but the thread that has collected the keys also converts the result. A
-     * stage that the caller adds later might run on the caller's thread, which a long list of keys
-     * would hold up.
+     * Returns the remaining time of a lease, converted by {@code convert}. The default converts it
+     * in a dependent stage, which may run on the caller's thread. {@code LocalLeases} overrides
+     * this to convert on the thread that has collected the keys, so that a long list of keys does
+     * not hold up the caller.
      */
     default <T> CompletionStage<T> timeToLive(
             long id, boolean withKeys, Function<LeaseTimeToLive, T> convert) {

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Any thread may call these methods, and all of them return immediately. This interface
  * separates the services from the consensus loops, so tests can run the services on a member
- * without a log.
+ * without a log. The real member overrides the default methods that return a fixed value.
  */
 public interface LocalMember {
     long memberId();
@@ -38,7 +38,7 @@ public interface LocalMember {
         return null;
     }
 
-    /** Whether its process is still warming up. That takes a bounded time. */
+    /** Whether this member's process is still warming up. That takes a bounded time. */
     default boolean isCold() {
         return false;
     }
@@ -55,14 +55,16 @@ public interface LocalMember {
     long committedIndex();
 
     /**
-     * On the leader, the last entry that any member may have applied. A follower can learn of a
-     * commit before the leader does. On other members, this is the commit index.
+     * On the leader, the index of the last entry that any member may have applied. A follower can
+     * learn of a commit before the leader does. On other members, this is the commit index.
      */
     default long visibleIndex() {
         return committedIndex();
     }
 
-    /** On the leader, the entry that is about to revoke a lease; 0 if there is none. */
+    /**
+     * On the leader, the index of the entry that is about to revoke this lease; 0 if there is none.
+     */
     default long revocationIndex(long lease) {
         return 0;
     }
@@ -77,7 +79,9 @@ public interface LocalMember {
         return serverVersion().startsWith(version.minor() + ".");
     }
 
-    /** Whether a read of keys without their values tells their leases, which etcd 3.7 does not. */
+    /**
+     * Whether the response to a keys-only read includes each key's lease. In etcd 3.7, it does not.
+     */
     default boolean showsLeasesOfKeys() {
         return !runsAs(CompatVersion.V3_7);
     }
@@ -107,13 +111,13 @@ public interface LocalMember {
      *
      * <p>Fails with {@link EtcdError#TOO_MANY_REQUESTS} if applying is too far behind committing,
      * with a timeout error if there is no result within the request timeout, or with {@link
-     * EtcdError#STOPPED}. The caller must check the size.
+     * EtcdError#STOPPED}. The caller must check the entry's size.
      */
     void propose(Proposal proposal);
 
     /**
-     * Passes when everything that was committed before this call is applied here. This makes a read
-     * linearizable.
+     * Calls {@link BarrierCallback#passed} when everything that was committed before this call is
+     * applied here. This makes a read linearizable.
      *
      * <p>If there is nothing to wait for, it may pass on the calling thread.
      */

@@ -26,7 +26,7 @@ public interface Proposal {
 
     /**
      * Whether there is memory for a response of this size. The apply loop asks while it builds a
-     * large one, so this must not wait.
+     * large response, so this must not wait.
      */
     default boolean mayReturn(long bytes) {
         return true;
@@ -46,8 +46,8 @@ public interface Proposal {
     }
 
     /**
-     * Whether this entry only tests who can store it. Even a member that applies nothing may
-     * propose it.
+     * Whether this entry has no effect, and only tests which members can store it. Even a member
+     * that has stopped applying entries may propose it.
      */
     default boolean isProbe() {
         return false;

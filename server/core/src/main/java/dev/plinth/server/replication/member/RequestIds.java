@@ -23,7 +23,7 @@ public final class RequestIds {
     private final AtomicLong suffix;
 
     /**
-     * Starts at the given time.
+     * Creates a generator whose first id is derived from the given time.
      *
      * @param memberId only the low 16 bits are used
      * @param nowMillis wall-clock time of the start

@@ -6,7 +6,10 @@ import dev.plinth.server.state.cluster.MemberIds;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 
-/** Rejects messages from removed or too old members, and messages for other members. Any thread. */
+/**
+ * Rejects messages from removed members, and messages for other members. It also tells the
+ * transport whether to keep out members that run older software. Any thread.
+ */
 public final class MessageFilter {
     private final long localId;
     private final Log log;

@@ -15,24 +15,30 @@ import org.jspecify.annotations.Nullable;
  * Appends come after all other messages, so heartbeats never wait for data. The queue refers to the
  * log's entries and does not copy them. Not thread-safe.
  *
- * <p>The limits do not apply to proposals, because raft does not repeat them. Their callers keep
- * them in memory anyway until they time out. A proposal that has waited too long is dropped,
- * because its caller may already have got an error and sent something else.
+ * <p>The limits do not apply to proposals, because raft does not repeat them. The callers keep
+ * their proposals in memory anyway until they time out. A proposal that has waited too long is
+ * dropped, because its caller may already have got an error and sent something else.
  */
 public final class MessageQueue {
     public static final int MESSAGES_MAX = 4096;
 
     /**
-     * Far above {@link PeerTransport#IN_FLIGHT_BYTES_MAX}, which counts only payloads, and which
-     * the last entry may exceed by its whole size.
+     * The limit for the size of the queued messages. It is far above {@link
+     * PeerTransport#IN_FLIGHT_BYTES_MAX}, because that limit counts only payloads, and the last
+     * entry may exceed it by its whole size.
      */
     public static final long BYTES_MAX = 64L << 20;
 
+    /** The size that is counted for each message in addition to its entries. */
     private static final int OVERHEAD_BYTES = 128;
 
     private record Proposed(Message message, long addedNanos) {}
 
+    /**
+     * The messages that are neither proposals nor appends. They are sent first, then the proposals.
+     */
     private final ArrayDeque<Message> urgent = new ArrayDeque<>();
+
     private final ArrayDeque<Proposed> proposals = new ArrayDeque<>();
     private final ArrayDeque<Message> appends = new ArrayDeque<>();
     private final Clock clock;

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * Exchanges messages with other members, using etcd's peer protocol.
  *
  * <p><em>Peers</em> are the members of the cluster. A <em>remote</em> is a sender that this member
- * does not know as a member yet. It gets its responses as single requests. So a member that is
- * behind can follow a leader that it does not know yet.
+ * does not know as a member yet. Each message to a remote is sent as an HTTP request of its own. So
+ * a member that is behind can follow a leader that it does not know yet.
  */
 public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     /** The number of remotes is limited, because unknown senders can claim any id. */
@@ -45,14 +45,23 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
 
     private final MessageFilter gate;
     private final Map<Long, Peer> peers = new ConcurrentHashMap<>();
+
+    /** Removed peers that still get their queued messages. */
     private final Set<Peer> leaving = ConcurrentHashMap.newKeySet();
+
     private final Map<Long, Pipeline> remotes = new ConcurrentHashMap<>();
+
+    /** The IDs of all current and former members that this process has seen, for a metric. */
     private final Set<Long> knownMembers = new HashSet<>();
+
     private boolean isClosed;
     private volatile WarmUpState warmUpState = WarmUpState.warm();
 
-    /** The values of {@link #peers}. Looking one up there would box its ID for each message. */
-    private volatile Peer[] listed = {};
+    /**
+     * A copy of the values of {@link #peers}. A look-up in that map would box the peer's ID for
+     * each message.
+     */
+    private volatile Peer[] peerArray = {};
 
     /**
      * @param snapshots how to send and receive snapshots
@@ -93,10 +102,13 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         gate.refuseOlderMembersWhile(condition);
     }
 
-    /** Lets the others know whether this process is warm. Call this before any peer is added. */
-    public void announce(WarmUpState ofProcess) {
-        warmUpState = ofProcess;
-        ofProcess.whenWarm(() -> peers.values().forEach(Peer::sendWarmUpState));
+    /**
+     * Lets the other members know whether this process has finished its warm-up. Call this before
+     * any peer is added.
+     */
+    public void announce(WarmUpState processState) {
+        warmUpState = processState;
+        processState.whenWarm(() -> peers.values().forEach(Peer::sendWarmUpState));
     }
 
     @Override
@@ -108,6 +120,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         return peer != null && peer.isCold();
     }
 
+    /** The filter that decides whose messages raft may see. */
     public MessageFilter gate() {
         return gate;
     }
@@ -141,7 +154,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
                 if (message.type() == MessageType.SNAP) {
                     // raft sends nothing else to this member until it knows the result of the
                     // snapshot.
-                    peerContext.receiver().snapshotSent(to, false);
+                    peerContext.receiver().snapshotSent(to, /* isDelivered= */ false);
                 }
             }
         }
@@ -153,7 +166,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
             return;
         }
         gate.setRemoved(Set.copyOf(view.removed()));
-        showKnown(view);
+        updateKnownPeersMetric(view);
         for (ClusterMember member : view.members().values()) {
             if (member.id() == peerContext.self().memberId() || member.peerUrls().isEmpty()) {
                 continue;
@@ -168,7 +181,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         for (long id : view.removed()) {
             Peer gone = peers.remove(id);
             if (gone != null) {
-                list();
+                refreshPeerArray();
                 peerContext
                         .log()
                         .info(
@@ -187,10 +200,10 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     }
 
     /**
-     * Sets the metric to 1 for current members, and to 0 for former members that this process has
-     * seen.
+     * Sets the metric {@code etcd_network_known_peers} to 1 for current members, and to 0 for
+     * former members that this process has seen.
      */
-    private void showKnown(ClusterView view) {
+    private void updateKnownPeersMetric(ClusterView view) {
         String self = MemberIds.text(peerContext.self().memberId());
         for (long id : view.members().keySet()) {
             knownMembers.add(id);
@@ -216,14 +229,14 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
         }
     }
 
-    private void list() {
-        listed = peers.values().toArray(Peer[]::new);
+    private void refreshPeerArray() {
+        peerArray = peers.values().toArray(Peer[]::new);
     }
 
     private void add(ClusterMember member) {
         Peer peer = new Peer(member.id(), member.peerUrls(), peerContext, gate, warmUpState);
         peers.put(member.id(), peer);
-        list();
+        refreshPeerArray();
         peer.start();
         peerContext
                 .log()
@@ -255,7 +268,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     }
 
     public @Nullable Peer peer(long id) {
-        for (Peer peer : listed) {
+        for (Peer peer : peerArray) {
             if (peer.memberId() == id) {
                 return peer;
             }
@@ -277,7 +290,8 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
      * Handles a stream that another member has opened to read from this one. Called on the
      * connection's event loop.
      *
-     * @return false if it is no longer a member; the caller must then close the connection
+     * @return false if {@code memberId} is no longer a member; the caller must then close the
+     *     connection
      */
     public boolean attach(long memberId, StreamKind kind, Channel channel) {
         Peer peer = peers.get(memberId);
@@ -303,7 +317,7 @@ public final class NettyPeerTransport implements PeerTransport, AutoCloseable {
     private void stopAll() {
         peers.values().forEach(Peer::stop);
         peers.clear();
-        list();
+        refreshPeerArray();
         leaving.forEach(this::stopLeaving);
         remotes.values().forEach(Pipeline::stop);
         remotes.clear();

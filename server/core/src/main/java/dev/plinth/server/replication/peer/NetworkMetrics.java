@@ -42,7 +42,7 @@ public final class NetworkMetrics {
     private final ReceiveMetrics strangers;
 
     /**
-     * @param metrics where to register them
+     * @param metrics the registry to which the metrics are added
      */
     public NetworkMetrics(Metrics metrics) {
         known =

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The connections to another member: two streams in each direction, single requests as a fallback,
- * snapshots and a prober.
+ * a sender of snapshots, and a prober that checks the member's health and clock.
  *
  * <p>Appends use the append stream. If it is down, they use the message stream, and if that is down
  * too, single requests. All other messages use the message stream or single requests. A snapshot
@@ -37,7 +37,8 @@ public final class Peer {
     private volatile List<String> urlTexts;
 
     /**
-     * @param warmUpState whether this process has finished its warm-up, which the member is told
+     * @param warmUpState whether this process has finished its warm-up, which is announced to the
+     *     other member
      */
     Peer(
             long memberId,
@@ -61,9 +62,15 @@ public final class Peer {
                         peerContext,
                         metrics,
                         () -> !warmUpState.isWarm());
+        // Only the message stream announces the warm-up.
         appendWriter =
                 new StreamWriter(
-                        memberId, StreamKind.APPEND, status, peerContext, metrics, () -> false);
+                        memberId,
+                        StreamKind.APPEND,
+                        status,
+                        peerContext,
+                        metrics,
+                        /* isCold= */ () -> false);
         messageReader = reader(StreamKind.MESSAGE);
         appendReader = reader(StreamKind.APPEND);
         pipeline = new Pipeline(memberId, urls, status, peerContext, metrics);
@@ -77,8 +84,8 @@ public final class Peer {
     }
 
     /**
-     * Called when no one listens at the member's address. If there is no open stream either, the
-     * member's process has ended.
+     * Handles a refused connection, which means that no one listens at the member's address. If
+     * there is no open stream either, the member's process has ended.
      */
     private void refused() {
         if (!messageWriter.isOpen()
@@ -105,6 +112,7 @@ public final class Peer {
      * lost.
      */
     void send(Message message) {
+        // An "older" member runs etcd or Plinth up to 0.4.0.
         if (status.isOlder() && gate.refusesOlderMembers()) {
             lost(message);
             return;
@@ -112,8 +120,8 @@ public final class Peer {
         boolean isTaken =
                 switch (message.type()) {
                     case SNAP -> isReached() && snapshots.offer(message);
-                    case APP -> appendWriter.offer(message) || sendAside(message);
-                    default -> sendAside(message);
+                    case APP -> appendWriter.offer(message) || sendWithoutAppendStream(message);
+                    default -> sendWithoutAppendStream(message);
                 };
         if (!isTaken) {
             lost(message);
@@ -134,7 +142,7 @@ public final class Peer {
      * dropped. If the append stream is open but full, an append must be dropped. Over another
      * channel, it would overtake earlier ones.
      */
-    private boolean sendAside(Message message) {
+    private boolean sendWithoutAppendStream(Message message) {
         if (message.type() == MessageType.APP && appendWriter.isOpen()) {
             return false;
         }
@@ -153,7 +161,7 @@ public final class Peer {
                         MemberIds.text(memberId));
         peerContext.receiver().unreachable(memberId);
         if (message.type() == MessageType.SNAP) {
-            peerContext.receiver().snapshotSent(memberId, false);
+            peerContext.receiver().snapshotSent(memberId, /* isDelivered= */ false);
         }
     }
 
@@ -166,6 +174,7 @@ public final class Peer {
         }
     }
 
+    /** Replaces the member's peer URLs, if they have changed. */
     void update(List<String> newUrls) {
         if (!newUrls.equals(urlTexts)) {
             urlTexts = newUrls;
@@ -187,11 +196,12 @@ public final class Peer {
         return status.activeSinceNanos();
     }
 
+    /** Whether the member's process is still warming up. */
     boolean isCold() {
         return status.isCold();
     }
 
-    /** Tells the member that this process has become warm. */
+    /** Tells the member that this process has finished its warm-up. */
     void sendWarmUpState() {
         messageWriter.sendWarmUpState();
     }

@@ -8,11 +8,11 @@ import dev.plinth.server.replication.peer.http.PeerIdentity;
 import dev.plinth.walio.io.Clock;
 
 /**
- * What the classes that talk to other members have in common: this member's identity, its way to
- * open connections, and where their messages, metrics and log lines go.
+ * Holds what the classes that talk to other members share: this member's identity, its way to open
+ * connections, and where their messages, metrics and log lines go.
  *
  * @param http sends single requests
- * @param receiver receives messages, and reports of lost ones
+ * @param receiver gets the incoming messages, and the reports of outgoing messages that were lost
  * @param snapshots how to send and receive snapshots
  * @param clock monotonic time
  */

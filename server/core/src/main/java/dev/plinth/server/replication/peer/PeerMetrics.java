@@ -79,6 +79,9 @@ final class PeerMetrics {
         }
     }
 
+    /**
+     * Records how far the other member's clock is ahead of this one's; negative if it is behind.
+     */
     void clockIsAhead(Duration ahead) {
         clockOffsets.put(remote, ahead.toMillis() / 1000.0);
     }

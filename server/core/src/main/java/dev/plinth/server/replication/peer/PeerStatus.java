@@ -5,7 +5,10 @@ import dev.plinth.server.state.cluster.MemberIds;
 import dev.plinth.walio.io.Clock;
 import java.util.OptionalLong;
 
-/** Whether a member is reachable, and since when. Any thread. */
+/**
+ * Tracks whether another member is reachable and since when, whether it runs older software, and
+ * whether it is still warming up. Any thread.
+ */
 final class PeerStatus {
     private final PeerMetrics metrics;
     private final Clock clock;
@@ -48,13 +51,14 @@ final class PeerStatus {
         }
     }
 
-    /** Whether it ran etcd or Plinth up to 0.4.0 when it last opened a stream. */
+    /** Whether the member ran etcd or Plinth up to 0.4.0 when it last opened a stream. */
     boolean isOlder() {
         return isOlder;
     }
 
     synchronized void setOlder(boolean older) {
         isOlder = older;
+        // After an upgrade of the member, a later refusal is logged again.
         isRefusalLogged &= older;
     }
 

@@ -12,9 +12,9 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends each raft message as a separate HTTP request, which etcd calls the pipeline, while a member
- * has not opened its streams. At most four requests are in progress and 64 messages are waiting.
- * Any thread.
+ * Sends each raft message as a separate HTTP request, while the receiving member has not opened its
+ * streams. etcd calls this the pipeline. At most four requests are in progress and 64 messages are
+ * waiting. Any thread.
  */
 final class Pipeline {
     private static final int UNDER_WAY_MAX = 4;
@@ -54,7 +54,7 @@ final class Pipeline {
                 return false;
             }
         }
-        next();
+        postNext();
         return true;
     }
 
@@ -69,7 +69,8 @@ final class Pipeline {
         }
     }
 
-    private void next() {
+    /** Posts the next waiting message, unless too many requests are in progress. */
+    private void postNext() {
         Message message;
         synchronized (this) {
             message = underWay < UNDER_WAY_MAX ? waiting.poll() : null;
@@ -83,6 +84,7 @@ final class Pipeline {
 
     private void post(Message message) {
         PeerUrl url = urls.pick();
+        // The form selects which etcd release's encoding to produce.
         byte[] body = message.toBytes(peerContext.self().form());
         var _ =
                 peerContext
@@ -94,6 +96,7 @@ final class Pipeline {
                                 headers -> {
                                     headers.set(
                                             HttpHeaderNames.CONTENT_TYPE, "application/protobuf");
+                                    // Adds the headers that identify this member and its cluster.
                                     PeerHeaders.introduce(headers, peerContext.self());
                                 },
                                 TIMEOUT_NANOS,
@@ -103,7 +106,7 @@ final class Pipeline {
                                 underWay--;
                             }
                             ended(url, body.length, response, failure);
-                            next();
+                            postNext();
                         });
     }
 

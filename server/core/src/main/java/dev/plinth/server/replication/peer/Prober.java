@@ -32,7 +32,9 @@ final class Prober {
     private final PeerMetrics metrics;
     private final PeerHttp http;
 
+    /** The moving average of the round-trip times. */
     private volatile double smoothedNanos;
+
     private long warnedNanos;
     private volatile @Nullable ScheduledFuture<?> running;
 
@@ -42,6 +44,7 @@ final class Prober {
         this.peerContext = peerContext;
         this.metrics = metrics;
         this.http = PeerHttp.keepingConnections(peerContext.dialer());
+        // The first warning need not wait.
         this.warnedNanos = peerContext.clock().monotonicNanos() - WARNING_PAUSE_NANOS;
     }
 
@@ -54,7 +57,7 @@ final class Prober {
     void stop() {
         ScheduledFuture<?> started = running;
         if (started != null) {
-            started.cancel(false);
+            started.cancel(/* mayInterruptIfRunning= */ false);
         }
     }
 
@@ -86,8 +89,9 @@ final class Prober {
             metrics.roundTrip((long) smoothedNanos);
             Instant theirs = OffsetDateTime.parse(health.get("Now").getAsString()).toInstant();
             Instant ours = Instant.ofEpochMilli(peerContext.clock().wallMillis());
-            // They read their clock half a round trip ago. The result is negative if their clock is
-            // ahead. Then the other member warns, as it probes us.
+            // The other member read its clock half a round trip ago. The drift is negative if that
+            // clock is ahead. In that case, it is the other member that warns, when it probes this
+            // one.
             Duration drift = Duration.between(theirs, ours).minusNanos((long) smoothedNanos / 2);
             // The other clock was read at some time during the probe, so a slow probe says little
             // about its offset.
@@ -126,7 +130,10 @@ final class Prober {
         }
     }
 
-    /** Returns true at most once per pause, so only call it if there is something to log. */
+    /**
+     * Returns true at most once per {@link #WARNING_PAUSE_NANOS}, so only call it if there is
+     * something to log.
+     */
     private synchronized boolean mayWarn() {
         long now = peerContext.clock().monotonicNanos();
         if (now - warnedNanos < WARNING_PAUSE_NANOS) {

@@ -22,6 +22,7 @@ public final class ReceiveMetrics {
         snapshotSeconds = metrics.snapshotReceiveSeconds.with(sender);
     }
 
+    /** Adds to the number of received bytes. */
     public void received(long count) {
         bytes.add(count);
     }

@@ -56,11 +56,15 @@ public final class SnapshotSender {
         this.metrics = metrics;
     }
 
-    /** A sender for a member that has no other connections to the receiver. */
-    public static SnapshotSender to(long memberId, List<String> urls, PeerContext around) {
-        PeerMetrics metrics = new PeerMetrics(around.metrics(), around.self().memberId(), memberId);
-        PeerStatus status = new PeerStatus(memberId, metrics, around.clock(), around.log());
-        return new SnapshotSender(memberId, new UrlPicker(urls), status, around, metrics);
+    /**
+     * Creates a sender that stands alone, for a caller that has no {@link Peer} for the receiver.
+     */
+    public static SnapshotSender to(long memberId, List<String> urls, PeerContext peerContext) {
+        PeerMetrics metrics =
+                new PeerMetrics(peerContext.metrics(), peerContext.self().memberId(), memberId);
+        PeerStatus status =
+                new PeerStatus(memberId, metrics, peerContext.clock(), peerContext.log());
+        return new SnapshotSender(memberId, new UrlPicker(urls), status, peerContext, metrics);
     }
 
     /** Replaces the receiver's URLs. Any thread. */
@@ -134,6 +138,8 @@ public final class SnapshotSender {
             String size = ByteSizes.text(bytes);
             String from = MemberIds.text(peerContext.self().memberId());
             String to = MemberIds.text(memberId);
+            // Each transfer is logged twice, with different fields. "Merged snapshot" is etcd's
+            // term in its log lines.
             Log database =
                     log.with(
                             "snapshot-index",

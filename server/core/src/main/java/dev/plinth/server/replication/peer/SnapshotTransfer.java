@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends one snapshot of the database to another member, over as many connections as that takes. If
  * the connection is lost, it asks the receiver how much has arrived and continues from there. A
- * receiver that keeps no parts, such as etcd, does not support this; raft then requests another
- * snapshot. Only for one thread, except for {@link #receiverReturned}.
+ * receiver that does not keep incomplete snapshots, such as etcd, cannot resume; raft then requests
+ * another snapshot. Only for one thread, except for {@link #receiverReturned}.
  */
 final class SnapshotTransfer {
     /**
@@ -28,6 +28,8 @@ final class SnapshotTransfer {
     private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long RESPONSE_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final int RESPONSE_BYTES_MAX = 4096;
+
+    // The receiver's HTTP statuses when it is asked for its progress.
     private static final int FOUND = 204;
     private static final int NOT_FOUND = 404;
     private static final int BUSY = 503;
@@ -36,7 +38,10 @@ final class SnapshotTransfer {
     private final UrlPicker urls;
     private final PeerContext peerContext;
     private final PinnedSnapshot pinned;
+
+    /** Identifies this transfer to the receiver, across connections. */
     private final String name;
+
     private volatile @Nullable SnapshotUpload underWay;
 
     SnapshotTransfer(
@@ -57,7 +62,7 @@ final class SnapshotTransfer {
     }
 
     /**
-     * Returns when the receiver has everything on its disk.
+     * Sends the snapshot, and blocks until the receiver has all of it on its disk.
      *
      * @throws IOException if the receiver rejects it or is unreachable
      */
@@ -77,11 +82,11 @@ final class SnapshotTransfer {
                 return;
             }
             urls.failed(url);
-            long arrived = askForPart(failure);
+            long arrived = askForProgress(failure);
             if (arrived <= offset) {
                 // The question may have overtaken the data, which came on another connection.
                 pause();
-                arrived = askForPart(failure);
+                arrived = askForProgress(failure);
             }
             // Without any progress since the last attempt, another one would hardly help.
             if (arrived <= offset || arrived > pinned.databaseBytes()) {
@@ -104,8 +109,8 @@ final class SnapshotTransfer {
     }
 
     /**
-     * Call this when the receiver has reconnected. If it still has to send the final response, we
-     * ask for its progress.
+     * Call this when the receiver has reconnected. If only its final response is missing, the
+     * transfer stops waiting for that and asks for the receiver's progress.
      */
     void receiverReturned() {
         SnapshotUpload open = underWay;
@@ -114,7 +119,10 @@ final class SnapshotTransfer {
         }
     }
 
-    /** Returns the error that ended the connection; null if the receiver has everything. */
+    /**
+     * Sends raft's message, and the database from {@code offset} on. Returns the error that ended
+     * the connection; null if the receiver has everything.
+     */
     private @Nullable IOException sendFrom(long offset, SnapshotUpload upload)
             throws SnapshotUpload.RefusedException {
         try {
@@ -129,8 +137,13 @@ final class SnapshotTransfer {
         }
     }
 
-    /** Asks the receiver how much of the database it has. */
-    private long askForPart(IOException failure) throws IOException {
+    /**
+     * Asks the receiver how many bytes of the database it has.
+     *
+     * @param failure the error that ended the last connection; it is thrown if the receiver gives
+     *     no usable answer
+     */
+    private long askForProgress(IOException failure) throws IOException {
         for (int question = 0; question < QUESTIONS_MAX; question++) {
             PeerHttp.Response response = ask();
             if (response != null && response.status() == FOUND) {
@@ -152,6 +165,7 @@ final class SnapshotTransfer {
         throw failure;
     }
 
+    /** Asks once. Returns null if the request fails. */
     private PeerHttp.@Nullable Response ask() throws IOException {
         PeerUrl url = urls.pick();
         try {
@@ -175,6 +189,9 @@ final class SnapshotTransfer {
         }
     }
 
+    /**
+     * Waits for a second. It uses an event loop's timer, so that stopping the loops ends the wait.
+     */
     private void pause() throws IOException {
         try {
             peerContext

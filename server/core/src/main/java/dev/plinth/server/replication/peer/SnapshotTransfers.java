@@ -6,12 +6,12 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a member sends and receives snapshots.
+ * The settings and threads with which a member transfers snapshots.
  *
  * @param source provides the state for members that are too far behind
  * @param bytesPerSecond rate limit for sending; 0 for none
- * @param commits lets a transfer exceed that limit while it does not delay commits; null if it must
- *     not
+ * @param commits the measured times of commits, with which a transfer may exceed that limit as long
+ *     as it does not delay them; null for a fixed limit
  * @param threads run the transfers; each may block its thread for minutes
  */
 public record SnapshotTransfers(
@@ -19,8 +19,8 @@ public record SnapshotTransfers(
         long bytesPerSecond,
         @Nullable CommitTimes commits,
         Executor threads) {
-    /** Transfers with a fixed limit. */
+    /** Creates the settings for a fixed rate limit. */
     public SnapshotTransfers(SnapshotSource source, long bytesPerSecond, Executor threads) {
-        this(source, bytesPerSecond, null, threads);
+        this(source, bytesPerSecond, /* commits= */ null, threads);
     }
 }

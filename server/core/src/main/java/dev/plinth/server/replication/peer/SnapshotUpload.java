@@ -30,8 +30,9 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The request that sends a snapshot. The writing thread waits while the socket is full or the rate
- * limit is reached, and at the end for the receiver's response. Only one thread may write.
+ * One HTTP request that sends a snapshot, or the rest of an interrupted one. The writing thread
+ * waits while the socket is full or the rate limit is reached, and at the end for the receiver's
+ * response. Only one thread may write.
  */
 final class SnapshotUpload implements WritableByteChannel {
     /** How much to send at once, and roughly how much text of the response to keep. */
@@ -48,6 +49,7 @@ final class SnapshotUpload implements WritableByteChannel {
      */
     private static final long RESPONSE_NANOS = 60 * NANOS_PER_SECOND;
 
+    /** The receiver has responded with a rejection, so resuming would not help. */
     static final class RefusedException extends IOException {
         private static final long serialVersionUID = 1;
 
@@ -62,11 +64,14 @@ final class SnapshotUpload implements WritableByteChannel {
     private final Condition changed = lock.newCondition();
     private final SnapshotPace pace;
 
-    // Guarded by the lock, and set by the event loop.
+    // Guarded by the lock. Most are set by the event loop.
     private boolean isWritable = true;
     private boolean isClosed;
     private int status;
+
+    /** Whether the whole request has been written, so that only the response is missing. */
     private boolean isResponseOwed;
+
     private boolean hasResponse;
     private String failure = "connection closed";
     private final StringBuilder responseText = new StringBuilder();
@@ -115,7 +120,7 @@ final class SnapshotUpload implements WritableByteChannel {
         return upload;
     }
 
-    /** Sends the message that describes the database. */
+    /** Sends raft's message that describes the database, preceded by its length. */
     void writeHead(byte[] message) throws IOException {
         ByteBuf head = Unpooled.buffer(Long.BYTES);
         head.writeLong(message.length);
@@ -268,27 +273,28 @@ final class SnapshotUpload implements WritableByteChannel {
 
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
-            change(context.channel().isWritable(), null);
+            change(context.channel().isWritable(), /* closeReason= */ null);
         }
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            change(false, "connection closed");
+            change(/* writable= */ false, "connection closed");
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            change(false, HandshakeErrors.ofConnection(cause));
+            change(/* writable= */ false, HandshakeErrors.ofConnection(cause));
             var _ = context.close();
         }
 
-        private void change(boolean writable, @Nullable String end) {
+        /** Updates the state of the connection and wakes the writing thread. */
+        private void change(boolean writable, @Nullable String closeReason) {
             lock.lock();
             try {
                 isWritable = writable;
-                if (end != null && !isClosed) {
+                if (closeReason != null && !isClosed) {
                     isClosed = true;
-                    failure = end;
+                    failure = closeReason;
                 }
                 changed.signalAll();
             } finally {

@@ -44,8 +44,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens one type of stream to a member and reads its messages. Whenever the connection ends, it
- * opens a new one, at most ten times per second.
+ * Opens one type of stream to a member and reads its messages. A stream is an HTTP response that
+ * does not end. Whenever the connection ends, it opens a new one, at most ten times per second.
  *
  * <p>If a peer is far ahead of this member's log, we slow it down: we stop reading from the socket
  * while too many bytes are waiting for raft. Everything here runs on a single event loop, except
@@ -54,15 +54,18 @@ import org.jspecify.annotations.Nullable;
 final class StreamReader {
     private static final long REDIAL_NANOS = 100_000_000L;
 
-    /** How long to drop proposals after a silence in which they may have become too old. */
+    /**
+     * For how long arriving proposals are dropped after a long silence. They may have been under
+     * way all that time, and their callers may have given up.
+     */
     private static final long OLD_PROPOSALS_NANOS = 1_000_000_000L;
 
-    /** How much may wait in raft's queue before we stop reading. */
+    /** How many bytes may wait in raft's queue before we stop reading. */
     private static final long UNTAKEN_BYTES_MAX = 32L << 20;
 
     /**
-     * Shorter reads do not count against {@link #UNTAKEN_BYTES_MAX}, since the length of the queue
-     * limits them.
+     * Shorter reads do not count against {@link #UNTAKEN_BYTES_MAX}, since raft's queue also limits
+     * its number of items, and so their total size.
      */
     private static final int COUNTED_BYTES_MIN = 512;
 
@@ -77,14 +80,14 @@ final class StreamReader {
     private final PeerMetrics metrics;
     private final MessageFilter gate;
     private final EventLoop loop;
-    private final Runnable refused;
+    private final Runnable onConnectionRefused;
     private final AtomicLong untakenBytes = new AtomicLong();
     private volatile @Nullable Channel channel;
     private volatile boolean isStopped;
     private long lastDialNanos;
 
     /**
-     * @param refused runs whenever no one listens at the member's address
+     * @param onConnectionRefused runs whenever no one listens at the member's address
      */
     StreamReader(
             long memberId,
@@ -95,7 +98,7 @@ final class StreamReader {
             PeerMetrics metrics,
             MessageFilter gate,
             EventLoop loop,
-            Runnable refused) {
+            Runnable onConnectionRefused) {
         this.memberId = memberId;
         this.kind = kind;
         this.urls = urls;
@@ -104,7 +107,7 @@ final class StreamReader {
         this.metrics = metrics;
         this.gate = gate;
         this.loop = loop;
-        this.refused = refused;
+        this.onConnectionRefused = onConnectionRefused;
     }
 
     void start() {
@@ -124,7 +127,7 @@ final class StreamReader {
     }
 
     /** Whether the address was reached, but no one listens there. */
-    private static boolean isRefusal(Throwable cause) {
+    private static boolean isConnectionRefused(Throwable cause) {
         return cause instanceof ConnectException
                 && String.valueOf(cause.getMessage()).contains("Connection refused");
     }
@@ -162,12 +165,18 @@ final class StreamReader {
     private final class Attempt extends ChannelInboundHandlerAdapter {
         private final PeerUrl url;
         private final List<Message> arrived = new ArrayList<>();
-        private final StringBuilder refusal = new StringBuilder();
+        private final StringBuilder errorBody = new StringBuilder();
         private final Consumer<Message> onMessage = this::admit;
         private final ChunkReader chunks = new ChunkReader();
+
+        /** Null until the member has accepted the stream. */
         private @Nullable StreamDecoder decoder;
+
         private @Nullable Future<?> silenceCheck;
-        private int refusedWith;
+
+        /** The HTTP status with which the member has rejected the stream; 0 if it has not. */
+        private int errorStatus;
+
         private long arrivedBytes;
         private long heardNanos;
         private long silenceEndNanos;
@@ -193,6 +202,8 @@ final class StreamReader {
                 return;
             }
             var sizes = new AdaptiveRecvByteBufAllocator().maxMessagesPerRead(READS_PER_TURN);
+            // LoanedReads reads into a buffer that is reused, instead of allocating one for each
+            // read.
             context.channel().config().setRecvByteBufAllocator(new LoanedReads(sizes));
             heardNanos = peerContext.clock().monotonicNanos();
             checkSilence(context);
@@ -211,10 +222,11 @@ final class StreamReader {
         @Override
         public void channelRead(ChannelHandlerContext context, Object part) throws IOException {
             try {
-                if (isBroken || refusesMember(context)) {
+                if (isBroken || closeIfOlderMemberRefused(context)) {
                     return;
                 }
-                hear();
+                noteArrival();
+                // Raw bytes arrive once receivedHead has removed the HTTP codec.
                 if (part instanceof ByteBuf bytes) {
                     receivedChunks(context, bytes);
                     return;
@@ -241,7 +253,7 @@ final class StreamReader {
          * such members are refused. That may begin while the stream is open, so each read checks
          * it.
          */
-        private boolean refusesMember(ChannelHandlerContext context) {
+        private boolean closeIfOlderMemberRefused(ChannelHandlerContext context) {
             if (!isOfOlderMember || !gate.refusesOlderMembers()) {
                 return false;
             }
@@ -262,12 +274,13 @@ final class StreamReader {
         }
 
         /**
-         * Detects that this process was frozen. The peer writes something at least every two
-         * seconds. So after a silence longer than the timeout, the data in the socket is old, and
-         * the timer that would have closed the connection has not run yet. If the timeout was
-         * increased, the connection may survive a silence that is too long for proposals.
+         * Records that data has arrived, and throws if this process was frozen before. The peer
+         * writes something at least every two seconds. So after a silence longer than the timeout,
+         * the data in the socket is old, and the timer that would have closed the connection has
+         * not run yet. If the timeout was increased, the connection may survive a silence that is
+         * too long for proposals. Those are then dropped for a while.
          */
-        private void hear() throws IOException {
+        private void noteArrival() throws IOException {
             long now = peerContext.clock().monotonicNanos();
             long silenceNanos = now - heardNanos;
             if (silenceNanos >= readTimeoutNanos()) {
@@ -290,18 +303,20 @@ final class StreamReader {
 
         private void receivedHead(ChannelHandlerContext context, HttpResponse response) {
             int code = response.status().code();
+            // Only Plinth after 0.4.0 sends this header.
             boolean isCurrent = response.headers().contains(PeerHeaders.ACCESS);
             // An error without the header may come from a proxy.
             if (isCurrent || code == 200) {
                 isOfOlderMember = !isCurrent;
                 status.setOlder(isOfOlderMember);
             }
-            if (refusesMember(context)) {
+            if (closeIfOlderMemberRefused(context)) {
                 return;
             }
             if (code == 200) {
                 decoder = kind.newDecoder(memberId, peerContext.self().memberId());
                 if (kind == StreamKind.MESSAGE) {
+                    // The member counts as warm until it says on this stream that it is warming up.
                     status.setCold(false);
                 }
                 status.activate();
@@ -312,7 +327,7 @@ final class StreamReader {
                     context.pipeline().remove(HttpClientCodec.class);
                 }
             } else {
-                refusedWith = code;
+                errorStatus = code;
             }
         }
 
@@ -320,6 +335,7 @@ final class StreamReader {
             int end = in.writerIndex();
             int bytes;
             while ((bytes = chunks.next(in)) > 0) {
+                // Show the decoder only this chunk's data, and then restore the buffer's end.
                 received(in.writerIndex(in.readerIndex() + bytes));
                 in.writerIndex(end);
             }
@@ -341,12 +357,12 @@ final class StreamReader {
             if (open != null) {
                 arrivedBytes += bytes.readableBytes();
                 open.decode(bytes, onMessage);
-            } else if (refusal.length() < ERROR_BODY_BYTES_MAX) {
-                refusal.append(bytes.toString(StandardCharsets.UTF_8));
+            } else if (errorBody.length() < ERROR_BODY_BYTES_MAX) {
+                errorBody.append(bytes.toString(StandardCharsets.UTF_8));
             }
         }
 
-        /** Pass on everything that arrived together at once. */
+        /** Passes the messages that have arrived together to raft, as one batch. */
         @Override
         public void channelReadComplete(ChannelHandlerContext context) {
             if (arrived.isEmpty()) {
@@ -377,7 +393,10 @@ final class StreamReader {
             }
         }
 
-        /** Counts bytes that wait for raft. Returns what to run once it has taken them. */
+        /**
+         * Counts bytes that wait for raft, and stops reading if there are too many. Returns what to
+         * run once it has taken them.
+         */
         private Runnable hold(Channel source, long bytes) {
             if (bytes < COUNTED_BYTES_MIN) {
                 return () -> {};
@@ -396,13 +415,13 @@ final class StreamReader {
         }
 
         private void ended(ChannelHandlerContext context) {
-            if (refusedWith != 0) {
-                refused(refusedWith, refusal.toString().strip());
+            if (errorStatus != 0) {
+                handleErrorResponse(errorStatus, errorBody.toString().strip());
             }
             var _ = context.close();
         }
 
-        private void refused(int code, String text) {
+        private void handleErrorResponse(int code, String text) {
             var log = peerContext.log();
             String peer = MemberIds.text(memberId);
             switch (code) {
@@ -458,7 +477,7 @@ final class StreamReader {
             }
             isEnded = true;
             if (silenceCheck != null) {
-                silenceCheck.cancel(false);
+                silenceCheck.cancel(/* mayInterruptIfRunning= */ false);
             }
             channel = null;
             if (decoder != null && !isStopped) {
@@ -491,8 +510,8 @@ final class StreamReader {
         private void failed(Throwable cause) {
             urls.failed(url);
             status.deactivate("dial " + kind.path(), HandshakeErrors.ofConnection(cause));
-            if (isRefusal(cause)) {
-                refused.run();
+            if (isConnectionRefused(cause)) {
+                onConnectionRefused.run();
             }
             redial();
         }

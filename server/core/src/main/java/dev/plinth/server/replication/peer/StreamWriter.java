@@ -35,13 +35,16 @@ final class StreamWriter {
      */
     private static final long LINK_HEARTBEAT_NANOS = 5_000_000_000L / 3;
 
-    /** The size of the buffers for the waiting messages that do not fit into the first one. */
+    /** The smallest size of each further buffer, when the waiting messages do not fit into one. */
     private static final int BURST_BYTES = 64 << 10;
 
-    /** Room in the first buffer for a few messages without entries after the first one. */
+    /**
+     * Extra room in the first buffer, so that a few messages without entries fit in behind the
+     * first message.
+     */
     private static final int SHORT_MESSAGES_BYTES = 512;
 
-    /** The most that a stream puts before an entry. */
+    /** The most bytes that an encoder writes before each entry. */
     private static final int ENTRY_PREFIX_BYTES = Long.BYTES;
 
     /** A connection to write to. Only the event loop uses its fields. */
@@ -51,6 +54,10 @@ final class StreamWriter {
         private final StreamEncoder encoder;
         private @Nullable ScheduledFuture<?> heartbeats;
         private int unwrittenHeartbeats;
+
+        /**
+         * Whether this connection has last told the reader that this process is still warming up.
+         */
         private boolean hasSaidCold;
 
         Link(Channel channel, StreamEncoder encoder) {
@@ -72,8 +79,9 @@ final class StreamWriter {
         }
 
         /**
-         * Tells the reader if this process has changed between cold and warm. This bypasses the
-         * queue, which may drop messages.
+         * Tells the reader whether this process is still warming up, if that differs from what the
+         * reader assumes. At first, it assumes a warm process. This bypasses the queue, which may
+         * drop messages.
          */
         private void sendWarmUpState() {
             if (isCold.getAsBoolean() != hasSaidCold) {
@@ -85,6 +93,9 @@ final class StreamWriter {
             }
         }
 
+        /**
+         * Sends a link heartbeat, or ends the connection if too many have not reached the socket.
+         */
         private void beat() {
             if (unwrittenHeartbeats >= unwrittenHeartbeatsMax) {
                 lost("the peer does not read");
@@ -125,7 +136,8 @@ final class StreamWriter {
                 if (message == null) {
                     break;
                 }
-                // A buffer that grows would copy its entries again.
+                // Reserve the whole size in advance, because a buffer that grows would copy its
+                // entries again.
                 int size =
                         Math.toIntExact(MessageQueue.size(message))
                                 + message.entries().size() * ENTRY_PREFIX_BYTES;
@@ -172,7 +184,7 @@ final class StreamWriter {
         private void close() {
             ScheduledFuture<?> running = heartbeats;
             if (running != null) {
-                running.cancel(false);
+                running.cancel(/* mayInterruptIfRunning= */ false);
             }
             var _ = channel.close();
         }
@@ -198,7 +210,7 @@ final class StreamWriter {
     private boolean isStopped;
 
     /**
-     * @param isCold whether the stream must say that this process is cold
+     * @param isCold whether the stream must tell the reader that this process is still warming up
      */
     StreamWriter(
             long memberId,
@@ -304,7 +316,7 @@ final class StreamWriter {
         streamLog().warn("lost TCP streaming connection with remote peer", "error", reason);
     }
 
-    /** Tells the reader that this process has become warm. Any thread. */
+    /** Tells the reader that this process has finished its warm-up. Any thread. */
     void sendWarmUpState() {
         Link current;
         synchronized (this) {

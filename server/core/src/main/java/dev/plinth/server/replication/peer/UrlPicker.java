@@ -6,8 +6,8 @@ import java.util.List;
 /** Uses the same URL of a member until it fails, then the next one. Any thread. */
 final class UrlPicker {
     /**
-     * For a member without URLs, which {@code member update} allows. The domain is reserved and
-     * never exists.
+     * The placeholder for a member without URLs, which {@code member update} allows. The domain is
+     * reserved and never exists.
      */
     private static final List<PeerUrl> NOWHERE = List.of(PeerUrl.of("http://no-peer-url.invalid"));
 

@@ -23,18 +23,26 @@ public final class ApplyBacklog {
     private static final class Batch {
         long lastIndex;
         long bytes;
+
+        /** The part of {@code bytes} that this member has proposed itself. */
         long ownBytes;
     }
 
     private final RawNode node;
     private final MemoryQuota quota;
     private final Deque<Batch> batches = new ArrayDeque<>();
+
+    /** Batch objects that wait to be reused. */
     private final Deque<Batch> unused = new ArrayDeque<>();
+
     private long bytes;
     private long ownBytes;
     private volatile long publishedBytes;
 
-    /** Size of the entries from peers that raft has got and not passed on yet. */
+    /**
+     * The size of the entries from peers that were admitted, but that raft has not passed to the
+     * log writer yet.
+     */
     private long arrivingBytes;
 
     /**
@@ -46,7 +54,7 @@ public final class ApplyBacklog {
         List<Entry> unapplied =
                 found.stream().filter(entry -> entry.index() > node.appliedIndex()).toList();
         if (!unapplied.isEmpty()) {
-            add(unapplied.getLast().index(), bytesOf(unapplied), 0);
+            add(unapplied.getLast().index(), bytesOf(unapplied), /* ownBatchBytes= */ 0);
         }
     }
 
@@ -57,7 +65,7 @@ public final class ApplyBacklog {
         return Math.min(bytesMax / 2 - ownBytes, bytesMax - bytes - arrivingBytes);
     }
 
-    /** Whether there is room for a forwarded proposal. If so, it counts from now on. */
+    /** Whether there is room for a forwarded proposal. If so, its size is counted from now on. */
     public boolean admitsProposal(Message proposal) {
         forgetApplied();
         if (bytes - ownBytes + arrivingBytes >= quota.limitBytes() / 2) {
@@ -67,7 +75,7 @@ public final class ApplyBacklog {
         return true;
     }
 
-    /** Whether there is room for a leader's append. If so, it counts from now on. */
+    /** Whether there is room for a leader's append. If so, its size is counted from now on. */
     public boolean admitsAppend(Message append) {
         forgetApplied();
         if (bytes + arrivingBytes >= quota.limitBytes()
@@ -91,17 +99,23 @@ public final class ApplyBacklog {
     public void appended(Message storageAppend) {
         List<Entry> entries = storageAppend.entries();
         if (storageAppend.snapshot() != null) {
+            // A snapshot replaces all entries.
             forgetFrom(1);
         }
         if (!entries.isEmpty()) {
             forgetFrom(entries.getFirst().index());
             long added = bytesOf(entries);
+            // What did not arrive from peers is this member's own.
             add(entries.getLast().index(), added, Math.max(0, added - arrivingBytes));
             arrivingBytes = 0;
         }
     }
 
-    /** Call this when raft has no more output. What it has not appended by then, it has dropped. */
+    /**
+     * Stops counting the admitted entries that raft has dropped, and reports the backlog's size to
+     * a shared quota. Call this when raft has no more output: an entry that it has not appended by
+     * then is dropped.
+     */
     public void turnEnded() {
         arrivingBytes = 0;
         forgetApplied();
@@ -141,7 +155,10 @@ public final class ApplyBacklog {
         }
     }
 
-    /** Forgets overwritten entries. The batch in which they begin keeps its size. */
+    /**
+     * Forgets the entries from this index on, because they are overwritten. The batch in which they
+     * begin is shortened, but keeps its full size in bytes.
+     */
     private void forgetFrom(long index) {
         Batch cut = null;
         while (!batches.isEmpty() && batches.getLast().lastIndex >= index) {

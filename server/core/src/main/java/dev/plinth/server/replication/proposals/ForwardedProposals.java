@@ -19,8 +19,9 @@ import java.util.function.Predicate;
  * this member's own, they wait while the log has no room or raft takes no proposals.
  *
  * <p>raft does not repeat a proposal, and has no message to refuse one. So the client of a dropped
- * one learns nothing until its timeout. Each of them is counted and logged. Followers keep this
- * queue from filling up by their {@link ForwardingWindow}, but an etcd has none.
+ * proposal learns nothing until its timeout. Each drop is counted and logged. A follower that runs
+ * Plinth limits what it forwards ({@link ForwardingWindow}), which keeps this queue from filling
+ * up. One that runs etcd has no such limit.
  *
  * <p>Only the raft loop uses this, except for {@link #dropped}.
  */
@@ -62,9 +63,11 @@ public final class ForwardedProposals {
     /**
      * Creates an empty queue.
      *
-     * @param fitsIntoLog whether the log has room for a proposal; if so, it is passed on next
+     * @param fitsIntoLog whether the log has room for a proposal; if it returns true, the proposal
+     *     is passed to raft next
      * @param raft passes a message to the node
-     * @param quota further proposals are dropped while the waiting ones take this much
+     * @param quota further proposals are dropped while the waiting ones fill this quota
+     * @param waitNanosMax how long a proposal may wait at a leader before it is dropped
      */
     public ForwardedProposals(
             RawNode node,
@@ -81,6 +84,7 @@ public final class ForwardedProposals {
         this.log = log;
     }
 
+    /** Queues a proposal, unless it is for another term or the queue is full. */
     public void add(Message proposal, long dataBytes, long receivedNanos) {
         if (isOfOtherTerm(proposal)) {
             return;
@@ -113,6 +117,7 @@ public final class ForwardedProposals {
         }
     }
 
+    /** Reports the queue's size to the quota, which other threads read. */
     private void publish() {
         publishedBytes = bytes;
         quota.refresh();
@@ -126,7 +131,7 @@ public final class ForwardedProposals {
         return entries;
     }
 
-    /** Whether the waiting data is enough for an append. */
+    /** Whether enough data is waiting to fill a batch. */
     public boolean hasFullBatch() {
         return bytes >= BATCH_BYTES;
     }
@@ -136,7 +141,10 @@ public final class ForwardedProposals {
         return dropped.get();
     }
 
-    /** Passes as many proposals to raft as it can take now. Returns their number. */
+    /**
+     * Passes as many proposals to raft as it can take now. Returns how many have left the queue,
+     * including dropped ones.
+     */
     public int step(long nowNanos) {
         if (queue.isEmpty()) {
             return 0;
@@ -151,6 +159,7 @@ public final class ForwardedProposals {
         if (node.takesProposals() && isLeader) {
             append();
         } else if (node.takesProposals()) {
+            // On a follower, raft forwards them to the leader.
             while (!queue.isEmpty()) {
                 raft.accept(take());
             }

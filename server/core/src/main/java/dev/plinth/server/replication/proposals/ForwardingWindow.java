@@ -8,11 +8,15 @@ import java.util.function.LongSupplier;
 
 /**
  * Limits how much a follower has forwarded to its leader without a result. So a burst waits on the
- * member whose clients sent it, which can slow them down. The leader cannot: it would have to stop
- * reading the stream that also brings the follower's confirmations. Only for the raft loop.
+ * member whose clients sent it, which can slow them down. The leader cannot slow them down: it
+ * would have to stop reading the stream that also brings the follower's confirmations. Only for the
+ * raft loop.
  */
 public final class ForwardingWindow {
-    /** Proposals that a broken connection has lost must not hold up others until they time out. */
+    /**
+     * How long a batch counts at most. Proposals that a broken connection has lost must not hold up
+     * others until they time out.
+     */
     private static final long COUNTED_NANOS_MAX = 2_000_000_000L;
 
     /**
@@ -40,7 +44,7 @@ public final class ForwardingWindow {
     /** How many bytes this member may propose now; not positive if its proposals must wait. */
     public long room(RawNode node, long nowNanos) {
         isFollower = !node.isLeader();
-        // A new leader has none of what the old one got.
+        // A new term empties the window, because the new leader has not received the old batches.
         boolean isNewTerm = term != node.term();
         term = node.term();
         while (!batches.isEmpty() && (isNewTerm || isOver(batches.element(), nowNanos))) {
@@ -54,7 +58,10 @@ public final class ForwardingWindow {
                 || !isWaiting.test(batch.lastRequestId());
     }
 
-    /** Records what was proposed after {@link #room}. */
+    /**
+     * Counts a batch that was just proposed, if the preceding call of {@link #room} found this
+     * member to be a follower.
+     */
     public void proposed(long lastRequestId, long batchBytes, long nowNanos) {
         if (isFollower) {
             batches.add(new Batch(lastRequestId, batchBytes, nowNanos));

@@ -11,23 +11,28 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The revocations of leases that a leader has appended and not applied yet. A follower may already
- * have acknowledged one, so the leader must not renew that lease. Other leases do not wait.
+ * have acknowledged such a revocation to its client, so the leader must not renew that lease.
+ * Renewals of other leases need not wait.
  *
  * <p>Only the raft loop changes this. It costs one comparison per entry.
  */
 public final class PendingRevocations {
-    /** etcd and Plinth both write this field before the header, so an entry begins with it. */
+    /**
+     * The protobuf tag of a revocation. etcd and Plinth both write this field before the request's
+     * header, so the tag is the entry's first byte.
+     */
     private static final byte REVOCATION_TAG =
             InternalRaftRequest.LEASE_REVOKE_FIELD_NUMBER << 3
                     | WireFormat.WIRETYPE_LENGTH_DELIMITED;
 
     private final Map<Long, Long> indexOfLease = new ConcurrentHashMap<>();
 
-    /** The last entry that revokes the lease; 0 if none is pending. Any thread. */
+    /** The index of the last entry that revokes the lease; 0 if none is pending. Any thread. */
     public long indexOf(long lease) {
         return indexOfLease.getOrDefault(lease, 0L);
     }
 
+    /** Records the revocations among entries that have entered the log. */
     public void appended(List<Entry> entries) {
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);

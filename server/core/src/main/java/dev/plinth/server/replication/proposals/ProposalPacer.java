@@ -9,13 +9,13 @@ import dev.plinth.server.replication.reads.ShortestRound;
  * cost of one entry. If cores or disks are scarce, small batches only wait for each other. If they
  * are not, collecting only adds latency. To tell the difference, we time rounds, from the append of
  * a batch until it is applied. The shortest recent round is what network and disks need. Whatever
- * the others take beyond it is queueing, and the gap between batches follows that. So distance
- * alone causes no gap.
+ * other rounds take beyond it is queueing time, and the gap between batches grows with that time.
+ * So a long distance between the members alone causes no gap.
  *
  * <p>Only the raft loop uses this.
  */
 public final class ProposalPacer {
-    /** With fewer entries on their way, the member is not busy, and no proposal waits. */
+    /** With fewer unapplied entries than this, the member is not busy, and no proposal waits. */
     public static final int BUSY_ENTRIES = 8;
 
     /** A larger batch would save little, and delay the next step of the pipeline. */
@@ -23,11 +23,12 @@ public final class ProposalPacer {
 
     public static final long GAP_NANOS_MAX = 4_000_000;
 
+    /** How many rounds make one period of {@link ShortestRound}, which forgets older periods. */
     static final int ROUNDS_PER_PERIOD = 1024;
 
     /**
-     * The gap is this multiple of the queueing time. It must be the longer one, because a gap
-     * itself reduces the queueing time that is measured.
+     * The gap is this multiple of the queueing time. The gap must be longer than that time, because
+     * a gap itself reduces the queueing time that is measured.
      */
     private static final int GAP_PER_QUEUEING = 2;
 
@@ -39,7 +40,10 @@ public final class ProposalPacer {
     private long appendedNanos;
     private long gapNanos;
 
-    /** The last entry of the batch that is being timed; one at a time is enough. */
+    /**
+     * The last index of the batch that is being timed, or {@link #NONE}. Timing one batch at a time
+     * is enough.
+     */
     private long timedIndex = NONE;
 
     private long timedSinceNanos;

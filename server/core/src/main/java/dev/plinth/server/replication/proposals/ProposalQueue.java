@@ -23,8 +23,9 @@ import java.util.function.BooleanSupplier;
  * have written something else since, and the old value would overwrite it. So we check each
  * proposal's deadline immediately before appending it.
  *
- * <p>Where raft can, it binds each repeatable proposal to the current term. One that a change of
- * the leader has lost is then known to be lost, and returns to this queue.
+ * <p>A <em>repeatable</em> proposal, such as a client's write, is <em>bound</em> to the current
+ * term if raft supports that: it can enter the log in no other term. If it has no result when the
+ * next term begins, it is known to be lost, and returns to this queue.
  *
  * <p>Only the raft loop uses this, except where a method says otherwise.
  */
@@ -57,8 +58,9 @@ public final class ProposalQueue {
      * Creates an empty queue.
      *
      * @param isRemoved whether this member was removed from the cluster
-     * @param quota new proposals are refused while the waiting ones take its total. If the disk of
-     *     a sole member hangs, they stay here after their callers have timed out
+     * @param quota new proposals are refused while the waiting ones take the quota's total bytes.
+     *     That limit is needed because proposals stay here after their callers have timed out, if
+     *     the disk of a sole member hangs
      */
     public ProposalQueue(
             WaitRegistry waiters, BooleanSupplier isRemoved, Clock clock, MemoryQuota quota) {
@@ -73,8 +75,8 @@ public final class ProposalQueue {
     }
 
     /**
-     * Adds a registered proposal. Returns false if too many are waiting, or too much data. Any
-     * thread.
+     * Adds a proposal that is already in the {@link WaitRegistry}. Returns false if too many are
+     * waiting, or too much data. Any thread.
      */
     public boolean offer(Proposal proposal) {
         if (waitingBytes.get() >= waitingBytesMax || !queue.offer(proposal)) {
@@ -154,13 +156,19 @@ public final class ProposalQueue {
             taken++;
             takenBytes += proposal.entryLength();
             if (mayEnter(proposal, node, nowNanos)) {
+                // Bound and unbound proposals cannot share a call of raft, so a change ends the
+                // batch.
                 if (!appending.isEmpty()
                         && isBound(appending.getFirst(), node) != isBound(proposal, node)) {
                     propose(node);
                 }
                 lastId = proposal.requestId();
                 entries.add(
-                        node.proposal(proposal.entry(), 0, proposal.entryLength(), entries.size()));
+                        node.proposal(
+                                proposal.entry(),
+                                /* offset= */ 0,
+                                proposal.entryLength(),
+                                /* position= */ entries.size()));
                 appending.add(proposal);
                 bytes += proposal.entryLength();
             }
@@ -197,7 +205,8 @@ public final class ProposalQueue {
     }
 
     /**
-     * Whether a proposal may enter the log. If it is too late, the next tick tells its caller why.
+     * Whether a proposal may enter the log. If not, this fails it, unless it is too late: then the
+     * next tick tells its caller why.
      */
     private boolean mayEnter(Proposal proposal, RawNode node, long nowNanos) {
         long id = proposal.requestId();

@@ -18,14 +18,15 @@ import org.jspecify.annotations.Nullable;
 public final class ResponseBatcher implements Waiters {
     static final int GROUP_MAX = 64;
 
-    /** Keeps groups small if the entries are slow. */
+    /** A group is released after this time, which keeps groups small if the entries are slow. */
     static final long HOLD_NANOS_MAX = 2_000_000;
 
     private final Waiters waiters;
     private final long[] ids = new long[GROUP_MAX];
 
     /**
-     * The held results. Two threads may complete the same waiter, which only gets the first result.
+     * The held results. The apply loop and {@link #releaseFromOutside} may both complete the same
+     * waiter, and only the first call reaches it.
      */
     private final AtomicReferenceArray<@Nullable ApplyResult> results =
             new AtomicReferenceArray<>(GROUP_MAX);
@@ -81,9 +82,12 @@ public final class ResponseBatcher implements Waiters {
         for (int i = 0; i < GROUP_MAX; i++) {
             ApplyResult result = results.get(i);
             long id = ids[i];
-            // Each entry has its own result. If that is still there, the id belongs to it.
+            // The compareAndSet changes nothing. It only checks that the slot was not reused while
+            // the id was read: each entry has its own result object, so if that is still there, the
+            // id belongs to it.
             if (result != null && results.compareAndSet(i, result, result)) {
-                // Complete first. When the apply loop has released all it finds, no waiter of an
+                // Complete before clearing the slot. When the apply loop has released all results
+                // that it finds, no waiter of an
                 // applied entry may be left, or the entry would be proposed again.
                 waiters.complete(id, result);
                 var _ = results.compareAndSet(i, result, null);

@@ -14,11 +14,18 @@ import org.jspecify.annotations.Nullable;
  * This member's proposals that wait until their entry is applied. Each is completed exactly once:
  * with its result, by its deadline, or when the server stops.
  *
- * <p>Any thread. The registry has sixteen parts with separate locks, so that socket threads and the
- * apply loop rarely wait for each other. No waiter is called with a lock held.
+ * <p>An <em>attempt</em> begins when a proposal is passed to raft. If the attempt is <em>bound</em>
+ * to a term, the entry can enter the log only in that term, so the proposal can safely be repeated
+ * in a later one.
+ *
+ * <p>Any thread. The registry has sixteen stripes with separate locks, so that socket threads and
+ * the apply loop rarely wait for each other. No waiter is called with a lock held.
  */
 public final class WaitRegistry implements Waiters {
-    /** Stands for the term of a proposal that has no attempt, or one that is bound to no term. */
+    /**
+     * The term that is recorded while a proposal has no attempt, or its attempt is bound to no
+     * term.
+     */
     static final long ANY_TERM = 0;
 
     private static final int STRIPES = 16;
@@ -110,7 +117,7 @@ public final class WaitRegistry implements Waiters {
 
     /**
      * Fails the proposals whose deadline has passed, and returns their number. {@code reason}
-     * receives the start time of each.
+     * creates the error for each, from the proposal's start time.
      */
     public int expire(long nowNanos, LongFunction<RefusedException> reason) {
         List<Started> late = new ArrayList<>();
@@ -218,8 +225,8 @@ public final class WaitRegistry implements Waiters {
             int next = (hole + 1) & mask;
             for (Proposal moved = table[next]; moved != null; moved = table[next]) {
                 int wanted = home(moved.requestId());
-                // A search for this entry begins at its home, so it may only move to a hole behind
-                // that.
+                // A search for this entry begins at its home slot, so it may only move to a hole
+                // between that slot and its current one.
                 if (((next - wanted) & mask) >= ((next - hole) & mask)) {
                     table[hole] = moved;
                     starts[hole] = starts[next];
@@ -233,6 +240,7 @@ public final class WaitRegistry implements Waiters {
             return removed;
         }
 
+        /** Moves the proposals whose deadline has passed to {@code late}. */
         void takeLate(long nowNanos, List<Started> late) {
             int before = late.size();
             for (int i = 0; count > 0 && i < table.length; i++) {
@@ -246,6 +254,9 @@ public final class WaitRegistry implements Waiters {
             }
         }
 
+        /**
+         * Ends the attempts bound to an earlier term, and adds their proposals to {@code ended}.
+         */
         void endAttemptsBefore(long term, List<Started> ended) {
             for (int i = 0; count > 0 && i < table.length; i++) {
                 Proposal waiting = table[i];

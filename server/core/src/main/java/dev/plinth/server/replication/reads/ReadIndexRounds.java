@@ -30,10 +30,10 @@ import org.jspecify.annotations.Nullable;
  * request, and one with an index lower than what this member knew to be committed when the round
  * began.
  *
- * <p>Rounds overlap, so that a caller does not wait for a whole round trip before its own. They
- * keep a gap, because each one costs messages. The shortest recent round shows how far apart the
- * members are. If it is shorter than the minimum gap, only one round runs at a time, because a slow
- * round then only means that the members are busy.
+ * <p>Rounds overlap, so that a caller need not wait for the end of the previous round before its
+ * own begins. Their starts keep a gap, because each round costs messages. The shortest recent round
+ * shows how far apart the members are. If it is shorter than the minimum gap, only one round runs
+ * at a time, because a slow round then only means that the members are busy.
  *
  * <p>Only the raft loop uses this, except where a method says so.
  */
@@ -45,19 +45,23 @@ final class ReadIndexRounds {
     /** Between distant members, the gap is the duration of a round divided by this. */
     private static final int GAPS_PER_ROUND = 16;
 
+    /** How many rounds make one period of {@link ShortestRound}, which forgets older periods. */
     static final int ROUNDS_PER_PERIOD = 256;
 
     private static final int WAITING_MAX = 1 << 15;
 
     private record Reader(BarrierCallback barrier, long deadlineNanos) {}
 
-    /** At this time, there was no leader of a later term. */
+    /** Says that at the time {@code nanos}, no term later than {@code term} had a leader. */
     private record Confirmation(long term, long nanos) {}
 
     /** Callers that wait for the same response. Once the round has an id, no more can join. */
     private static final class Round {
         final List<Reader> readers = new ArrayList<>();
+
+        /** The ids of the requests that were sent for this round in {@code askedTerm}. */
         final Set<Long> ids = new HashSet<>();
+
         long askedTerm;
         long committedIndex;
         long begunNanos;
@@ -77,10 +81,13 @@ final class ReadIndexRounds {
     private final Deque<Round> inFlight = new ArrayDeque<>();
 
     private final ShortestRound shortest = new ShortestRound(ROUNDS_PER_PERIOD);
-    private volatile Confirmation confirmation = new Confirmation(0, 0);
+    private volatile Confirmation confirmation = new Confirmation(/* term= */ 0, /* nanos= */ 0);
 
     /**
      * @param raft sends a request with this context
+     * @param applied lets a confirmed caller wait until the confirmed index is applied
+     * @param track records the duration of each round
+     * @param overlaps whether a round may begin before the previous one has ended
      */
     ReadIndexRounds(
             Consumer<Bytes> raft,
@@ -95,25 +102,25 @@ final class ReadIndexRounds {
         this.inFlightMax = overlaps ? IN_FLIGHT_MAX : 1;
     }
 
-    /** Any thread. */
+    /** Whether a round that began after this time has confirmed the term's leader. Any thread. */
     boolean isConfirmedSince(long term, long nanos) {
         Confirmation last = confirmation;
         return last.term() == term && last.nanos() - nanos > 0;
     }
 
-    /** Any thread. */
+    /** Adds a caller to the next round, or fails it if too many are waiting. Any thread. */
     void add(BarrierCallback barrier, long deadlineNanos) {
         if (!arriving.offer(new Reader(barrier, deadlineNanos))) {
             barrier.failed(RefusedException.of(EtcdError.TOO_MANY_REQUESTS));
         }
     }
 
-    /** Any thread. */
+    /** How many times a request was overdue. Any thread. */
     long slowRounds() {
         return slowRounds.sum();
     }
 
-    /** Any thread. */
+    /** How many callers have timed out without a response. Any thread. */
     long failedReaders() {
         return failedReaders.sum();
     }
@@ -122,7 +129,10 @@ final class ReadIndexRounds {
         return !inFlight.isEmpty() || !arriving.isEmpty();
     }
 
-    /** How long the callers that have no round yet must wait for one. */
+    /**
+     * How long the callers that have no round yet must wait for one; {@link Long#MAX_VALUE} if
+     * there are none, or if a round in flight has to end first.
+     */
     long delayNanos(long nowNanos) {
         if (arriving.isEmpty()) {
             return Long.MAX_VALUE;
@@ -179,6 +189,7 @@ final class ReadIndexRounds {
         }
     }
 
+    /** Sends a request for the round, unless {@code term} is 0 because no leader is known. */
     private void ask(Round asking, long term, long nowNanos) {
         asking.askedNanos = nowNanos;
         if (term == 0) {
@@ -193,6 +204,7 @@ final class ReadIndexRounds {
         raft.accept(Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(id).array()));
     }
 
+    /** Handles a response from raft: ends the response's round and all earlier ones. */
     void confirmed(ReadState state, long term, long nowNanos) {
         Round last = roundOf(state, term);
         if (last == null) {
@@ -225,12 +237,18 @@ final class ReadIndexRounds {
         return null;
     }
 
+    /**
+     * Handles a change of the leader.
+     *
+     * @param asksAgain whether the rounds in flight ask the next leader. If not, those that have
+     *     already sent a request fail
+     */
     void leaderChanged(boolean asksAgain) {
         RefusedException changed = RefusedException.of(EtcdError.LEADER_CHANGED);
         for (int left = inFlight.size(); left > 0; left--) {
             Round round = inFlight.removeFirst();
             if (asksAgain || round.ids.isEmpty()) {
-                // This makes the next turn ask the new leader.
+                // Make the round look overdue, so that the next turn asks the new leader.
                 round.ids.clear();
                 round.askedNanos -= RETRY_NANOS;
                 inFlight.addLast(round);
@@ -240,6 +258,7 @@ final class ReadIndexRounds {
         }
     }
 
+    /** Fails the round's callers whose deadline has passed, and removes them from it. */
     private void expire(Round late, long nowNanos) {
         RefusedException reason = RefusedException.of(EtcdError.TIMEOUT);
         late.readers.removeIf(reader -> {

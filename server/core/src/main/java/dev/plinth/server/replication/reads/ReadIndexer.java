@@ -8,9 +8,10 @@ import dev.plinth.server.timeline.SpanRing;
 import java.util.List;
 
 /**
- * Confirms linearizable reads, and that this member leads. The two have their own {@link
- * ReadIndexRounds}: a read may have to wait for a follower's disk, and the renewal of a lease must
- * not.
+ * Asks a majority for two kinds of confirmation: the index that a linearizable read must wait for,
+ * and that this member still leads. Callers that arrive together share one request, which is called
+ * a round. Each kind has its own {@link ReadIndexRounds}: a read may have to wait for a follower's
+ * disk, and the renewal of a lease must not.
  *
  * <p>Only the raft loop uses this, except where a method says so.
  */
@@ -31,12 +32,13 @@ public final class ReadIndexer {
     public ReadIndexer(
             RawNode node, RequestIds ids, Applied applied, SpanRing rounds, boolean overlaps) {
         reads = new ReadIndexRounds(node::readIndex, ids, applied, rounds, overlaps);
+        // A check of the leadership waits for no entry, and its durations are not kept.
         leadership =
                 new ReadIndexRounds(
                         node::confirmLeadership,
                         ids,
                         (_, _, barrier) -> barrier.passed(),
-                        new SpanRing(0),
+                        new SpanRing(/* capacityBits= */ 0),
                         /* overlaps= */ false);
     }
 
@@ -83,6 +85,7 @@ public final class ReadIndexer {
 
     /** How soon the next round is due; {@link Long#MAX_VALUE} if that does not depend on time. */
     public long delayNanos(long nowNanos) {
+        // Rounds for the leadership do not overlap, so they never wait for a time.
         return reads.delayNanos(nowNanos);
     }
 

@@ -1,9 +1,9 @@
 package dev.plinth.server.replication.reads;
 
 /**
- * Remembers the shortest of the recent round trips between members. That is what the network and
- * the disks need; the rest is queueing. It is forgotten after one to two periods, in case the
- * network changes. Not thread-safe.
+ * Remembers the shortest of the recent round trips between members. That is the time that the
+ * network and the disks need; anything beyond it is queueing. A value is forgotten after one to two
+ * periods of {@code roundsPerPeriod} rounds, in case the network changes. Not thread-safe.
  */
 public final class ShortestRound {
     private final int roundsPerPeriod;
@@ -24,7 +24,7 @@ public final class ShortestRound {
         shortestNanos = Math.min(shortestNanos, roundNanos);
     }
 
-    /** 0 before the first round. */
+    /** The duration of the shortest recent round; 0 before the first round. */
     public long nanos() {
         long shortest = Math.min(shortestNanos, shortestBeforeNanos);
         return shortest == Long.MAX_VALUE ? 0 : shortest;

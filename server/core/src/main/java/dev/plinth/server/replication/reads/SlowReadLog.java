@@ -6,7 +6,7 @@ import java.util.function.LongSupplier;
 
 /**
  * Warns of linearizable reads that wait long for their confirmation, in etcd's words. It looks at
- * counters from time to time, so that the raft loop does not wait for the log. One thread.
+ * counters from time to time, so that the raft loop does not have to write log lines. One thread.
  */
 public final class SlowReadLog {
     private final LongSupplier slowRounds;
@@ -16,6 +16,10 @@ public final class SlowReadLog {
     private long slowBefore;
     private long failedBefore;
 
+    /**
+     * @param slowRounds how many requests for a confirmation had to be repeated so far
+     * @param failedReaders how many reads have timed out so far
+     */
     public SlowReadLog(
             LongSupplier slowRounds, LongSupplier failedReaders, long timeoutNanos, Log log) {
         this.slowRounds = slowRounds;
@@ -24,6 +28,7 @@ public final class SlowReadLog {
         this.log = log;
     }
 
+    /** Logs how much the counters have grown since the last call. */
     public void turn() {
         long slow = slowRounds.getAsLong() - slowBefore;
         long failed = failedReaders.getAsLong() - failedBefore;

@@ -38,7 +38,9 @@ public final class ClusterOperations implements ClusterCalls {
         CompletionStage<List<ClusterMember>> promote(long id, String token);
     }
 
-    /** Learns how promotions end that this member has handled as the leader. Any thread. */
+    /**
+     * Is told the result of each promotion that this member has handled as the leader. Any thread.
+     */
     public interface PromotionListener {
         void promoted();
 
@@ -60,6 +62,8 @@ public final class ClusterOperations implements ClusterCalls {
     private final LeaderPromotions leader;
     private final PromotionListener promotions;
     private final Settings settings;
+
+    /** The raft groups of keyspaces, which may refuse a change. */
     private volatile DependentGroups dependents = DependentGroups.NONE;
 
     /**
@@ -102,11 +106,12 @@ public final class ClusterOperations implements ClusterCalls {
 
     @Override
     public CompletionStage<Added> addLearner(long id, List<String> peerUrls) {
-        return add(id, peerUrls, true);
+        return add(id, peerUrls, /* isLearner= */ true);
     }
 
     private CompletionStage<Added> add(long id, List<String> urls, boolean isLearner) {
-        ClusterMember added = new ClusterMember(id, "", urls, List.of(), isLearner);
+        ClusterMember added =
+                new ClusterMember(id, /* name= */ "", urls, /* clientUrls= */ List.of(), isLearner);
         ConfChangeType type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
         return checked(checks -> checks.checkAdd(isLearner))
                 .thenCompose(_ -> isLearner ? passed() : dependents.checkNewVoter())
@@ -124,12 +129,19 @@ public final class ClusterOperations implements ClusterCalls {
 
     private CompletionStage<List<ClusterMember>> removeNow(long id) {
         return checked(checks -> checks.checkRemove(id))
-                .thenCompose(_ -> change(ConfChangeType.REMOVE_NODE, id, null));
+                .thenCompose(_ -> change(ConfChangeType.REMOVE_NODE, id, /* context= */ null));
     }
 
     @Override
     public CompletionStage<List<ClusterMember>> update(long id, List<String> peerUrls) {
-        ClusterMember changed = new ClusterMember(id, "", peerUrls, List.of(), false);
+        // An update only changes the peer URLs, so the other fields stay empty.
+        ClusterMember changed =
+                new ClusterMember(
+                        id,
+                        /* name= */ "",
+                        peerUrls,
+                        /* clientUrls= */ List.of(),
+                        /* isLearner= */ false);
         return change(ConfChangeType.UPDATE_NODE, id, MemberJson.write(changed));
     }
 
@@ -150,7 +162,7 @@ public final class ClusterOperations implements ClusterCalls {
     public CompletionStage<List<ClusterMember>> promoteAsLeader(long id) {
         CompletableFuture<Status> known = new CompletableFuture<>();
         member.inspect(known::complete);
-        return known.thenCompose(status -> settle(() -> checkReady(status, id)))
+        return known.thenCompose(status -> runAsStage(() -> checkReady(status, id)))
                 .thenCompose(_ -> makeVoter(id))
                 .whenComplete((_, failure) -> report(failure));
     }
@@ -193,6 +205,7 @@ public final class ClusterOperations implements ClusterCalls {
 
     private static void checkReady(Status status, long id) throws RefusedException {
         ProgressStatus own = status.progress().get(status.id());
+        // Only a leader tracks the members' progress.
         if (own == null) {
             throw RefusedException.of(EtcdError.NOT_LEADER);
         }
@@ -224,6 +237,7 @@ public final class ClusterOperations implements ClusterCalls {
         void run() throws RefusedException;
     }
 
+    /** Runs the check, unless the operator has disabled such checks. A refusal fails the stage. */
     private CompletionStage<Void> checked(Check check) {
         if (!settings.isStrict()) {
             return passed();
@@ -234,10 +248,10 @@ public final class ClusterOperations implements ClusterCalls {
                         member.memberId(),
                         peers::connectedSinceNanos,
                         settings.clock().monotonicNanos());
-        return settle(() -> check.run(checks));
+        return runAsStage(() -> check.run(checks));
     }
 
-    private static CompletionStage<Void> settle(Refusable work) {
+    private static CompletionStage<Void> runAsStage(Refusable work) {
         try {
             work.run();
             return passed();
@@ -246,11 +260,17 @@ public final class ClusterOperations implements ClusterCalls {
         }
     }
 
+    /**
+     * Proposes a change, and returns the members after it is applied.
+     *
+     * @param context the member as JSON; null for a removal
+     */
     private CompletionStage<List<ClusterMember>> change(
             ConfChangeType type, long id, @Nullable String context) {
         CompletableFuture<List<ClusterMember>> outcome = new CompletableFuture<>();
+        // changeMembers() chooses the change's id.
         member.changeMembers(
-                new ConfChange(0, type, id, context == null ? null : Bytes.utf8(context)),
+                new ConfChange(/* id= */ 0, type, id, context == null ? null : Bytes.utf8(context)),
                 new MemberChanges.Waiter() {
                     @Override
                     public void applied(List<ClusterMember> members) {

@@ -12,10 +12,10 @@ import java.util.concurrent.CompletableFuture;
  * Moves the leadership away from a member that may have wrong keys, because the leader is the
  * source of snapshots and backups.
  *
- * <p>Such a member may still be elected, and it keeps leading as long as no other voter can:
- * without a leader, nobody could disarm the alarm or replace a member. The leader hands over by
- * itself. An etcd or release 0.4.0 does not, so after a while a trusted voter asks for the
- * leadership.
+ * <p>Such a member may still be elected, and it keeps leading as long as no other voter can take
+ * over: without a leader, nobody could disarm the alarm or replace a member. Such a leader normally
+ * hands over by itself. One that runs etcd or Plinth 0.4.0 does not, so after a while a voter whose
+ * keys are not in doubt asks for the leadership.
  *
  * <p>A <em>suspect</em> is a member that the alarm CORRUPT says may have wrong keys. If most voters
  * are suspects, they do not give up the leadership, since the member that has accused them may be
@@ -40,10 +40,14 @@ public final class CorruptionHandover {
     /** When the present leader was first seen to be a suspect. */
     private long suspectSinceNanos;
 
+    /** The leader that has to give up the leadership; 0 if there is none. */
     private long suspectId;
+
+    /** The earliest time for the next attempt. */
     private long dueNanos;
+
     private long pauseNanos;
-    private volatile boolean hasToldOfWait;
+    private volatile boolean hasLoggedNoSuccessor;
     private CompletableFuture<?> attempt = CompletableFuture.completedFuture(null);
     private volatile long lastSuccessor;
 
@@ -63,7 +67,8 @@ public final class CorruptionHandover {
         long leaderId = member.leaderId();
         if (!mustGo(leaderId)) {
             suspectId = 0;
-            hasToldOfWait = false;
+            hasLoggedNoSuccessor = false;
+            // The pause only starts small again after a long time without attempts.
             pauseNanos = now - dueNanos > PAUSE_MAX * electionNanos ? 0 : pauseNanos;
             return;
         }
@@ -78,14 +83,16 @@ public final class CorruptionHandover {
         if (isLeader && successorFinder.hasTrustedVoter()) {
             attempt = successorFinder.chooseTrusted(lastSuccessor).thenAccept(this::handOver);
         } else if (isLeader) {
+            // There is no successor, so this only logs that the member keeps leading.
             handOver(OptionalLong.empty());
             return;
         } else if (canLead() && now - suspectSinceNanos >= FOLLOWER_DELAY * electionNanos) {
-            // Whoever applies a new entry has a working disk and has caught up.
+            // First propose a probe, an entry without effect. If this member applies it, its disk
+            // works and it has caught up.
             attempt =
                     new InternalProposer(member)
                             .probe()
-                            .thenRun(this::takeOver)
+                            .thenRun(this::askForLeadership)
                             .toCompletableFuture();
         } else {
             return;
@@ -94,6 +101,7 @@ public final class CorruptionHandover {
         dueNanos = now + pauseNanos;
     }
 
+    /** Whether the leader is a suspect, and the suspects are not a majority of the voters. */
     private boolean mustGo(long leaderId) {
         return leaderId != 0
                 && successorFinder.isSuspect().test(leaderId)
@@ -114,8 +122,8 @@ public final class CorruptionHandover {
                     "transferee-member-id",
                     MemberIds.text(lastSuccessor));
             transferTo(lastSuccessor);
-        } else if (!hasToldOfWait) {
-            hasToldOfWait = true;
+        } else if (!hasLoggedNoSuccessor) {
+            hasLoggedNoSuccessor = true;
             log.warn(
                     "this member may have wrong keys, but keeps leading",
                     "reason",
@@ -123,7 +131,7 @@ public final class CorruptionHandover {
         }
     }
 
-    private void takeOver() {
+    private void askForLeadership() {
         long leaderId = member.leaderId();
         if (mustGo(leaderId) && canLead()) {
             log.warn(
@@ -134,7 +142,10 @@ public final class CorruptionHandover {
         }
     }
 
-    /** Starts a transfer. Nobody waits for the result, since the next turn sees who leads. */
+    /**
+     * Starts a transfer. Nobody waits for the result, since the next turn sees who leads.
+     * Cancelling the future only ends the wait, not the transfer.
+     */
     private void transferTo(long id) {
         member.transferLeadership(id).toCompletableFuture().cancel(false);
     }

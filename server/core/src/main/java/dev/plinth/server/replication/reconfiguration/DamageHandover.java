@@ -19,29 +19,32 @@ public final class DamageHandover {
     private static final int PAUSE_MAX = 32;
 
     private final ConsensusMember member;
-    private final BooleanSupplier hasFailedTransfer;
+    private final BooleanSupplier hasFailedSnapshot;
     private final SuccessorFinder successorFinder;
     private final Clock clock;
     private final long electionNanos;
     private final Log log;
-    private boolean isTransferOwed;
 
-    // Written on the raft loop.
+    /** Whether a damaged page has made a snapshot fail since this member became the leader. */
+    private boolean isHandoverOwed;
+
+    // Written by handOver(), which runs on the raft loop. turn() sets dueNanos too.
     private volatile long dueNanos;
     private volatile long lastSuccessor;
     private long pauseNanos;
 
     /**
-     * @param hasFailedTransfer whether a damaged page has ended a snapshot since the last call
+     * @param hasFailedSnapshot whether a damaged page has made the sending of a snapshot fail since
+     *     the last call
      */
     public DamageHandover(
             SuccessorFinder successorFinder,
-            BooleanSupplier hasFailedTransfer,
+            BooleanSupplier hasFailedSnapshot,
             Clock clock,
             long electionNanos,
             Log log) {
         this.member = successorFinder.member();
-        this.hasFailedTransfer = hasFailedTransfer;
+        this.hasFailedSnapshot = hasFailedSnapshot;
         this.successorFinder = successorFinder;
         this.clock = clock;
         this.electionNanos = electionNanos;
@@ -52,9 +55,10 @@ public final class DamageHandover {
     /** Begins a transfer if one is due. One thread. */
     public void turn() {
         boolean isLeader = member.leaderId() == member.memberId();
-        isTransferOwed = (hasFailedTransfer.getAsBoolean() || isTransferOwed) && isLeader;
+        isHandoverOwed = (hasFailedSnapshot.getAsBoolean() || isHandoverOwed) && isLeader;
         long now = clock.monotonicNanos();
-        if (isLeader && (isTransferOwed || member.damage() != null) && now - dueNanos >= 0) {
+        if (isLeader && (isHandoverOwed || member.damage() != null) && now - dueNanos >= 0) {
+            // This pause holds if no successor is found. Otherwise, handOver() sets a longer one.
             dueNanos = now + electionNanos;
             var _ =
                     successorFinder

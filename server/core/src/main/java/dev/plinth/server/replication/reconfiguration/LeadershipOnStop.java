@@ -53,7 +53,7 @@ public final class LeadershipOnStop implements AutoCloseable {
         }
         try {
             OptionalLong successor =
-                    successorFinder.choose(0).get(limitNanos, TimeUnit.NANOSECONDS);
+                    successorFinder.choose(/* tried= */ 0).get(limitNanos, TimeUnit.NANOSECONDS);
             if (successor.isPresent()) {
                 handOver(self, successor.getAsLong());
             } else {

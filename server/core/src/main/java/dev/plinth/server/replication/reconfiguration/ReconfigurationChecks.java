@@ -14,7 +14,7 @@ import java.util.function.LongFunction;
  * started if it has published its name, and as connected if its connection has lasted for five
  * seconds.
  *
- * <p>Pure functions of the cluster and its connections at one moment.
+ * <p>The checks depend only on the cluster and its connections at one moment, and change nothing.
  *
  * @param localId this member, which counts as connected
  * @param connectedSinceNanos since when a member has been connected, as monotonic time
@@ -31,12 +31,14 @@ record ReconfigurationChecks(
         List<ClusterMember> voters = voters();
         if (!isLearner) {
             long started = started(voters);
-            // By the general rule, a single member could never get a second one.
+            // The started voters must be a majority of the enlarged cluster. By that rule, a single
+            // member could never get a second one, so it is exempt.
             boolean isFirstGrowth = started == 1 && voters.size() == 1;
             require(
                     isFirstGrowth || Quorum.isMajority(started, voters.size() + 1),
                     EtcdError.NOT_ENOUGH_STARTED_MEMBERS);
         }
+        // The connected voters must be a majority of one voter more, even if a learner is added.
         require(
                 voters.size() == 1 || Quorum.isMajority(connected(voters), voters.size() + 1),
                 EtcdError.UNHEALTHY_CLUSTER);
@@ -56,7 +58,8 @@ record ReconfigurationChecks(
             // Removing a member that is down does not weaken the working quorum.
             return;
         }
-        // As in etcd, this subtracts the member even if it has only just connected.
+        // As in etcd, this subtracts the removed member from the connected voters even if it has
+        // connected too recently to be counted among them.
         require(
                 Quorum.isMajority(connected(voters) - 1, voters.size() - 1),
                 EtcdError.UNHEALTHY_CLUSTER);
@@ -64,6 +67,7 @@ record ReconfigurationChecks(
 
     void checkPromote() throws RefusedException {
         List<ClusterMember> voters = voters();
+        // The learner becomes one more voter, and counts as started.
         require(
                 Quorum.isMajority(started(voters) + 1, voters.size() + 1),
                 EtcdError.NOT_ENOUGH_STARTED_MEMBERS);

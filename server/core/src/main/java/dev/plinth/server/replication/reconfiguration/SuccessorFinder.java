@@ -23,10 +23,13 @@ import java.util.stream.LongStream;
  * Finds the successor of a leader that cannot stay, because it stops, is damaged or may have wrong
  * keys.
  *
+ * <p>The leader first proposes a <em>probe</em>, an entry without effect, to see whose disk works.
+ * A member is <em>cold</em> while its process is warming up, and <em>warm</em> afterwards.
+ *
  * @param peers knows which members are connected, and which are cold
  * @param isSuspect whether a member may have wrong keys
- * @param fit asks the steward's rules which members are fit to lead; the stage completes within a
- *     fraction of a second
+ * @param fit asks the steward, which watches the members' health, for the IDs of those that are fit
+ *     to lead; the stage completes within a fraction of a second
  */
 public record SuccessorFinder(
         ConsensusMember member,
@@ -49,28 +52,33 @@ public record SuccessorFinder(
      */
     public CompletableFuture<OptionalLong> choose(long tried) {
         long committed = member.committedIndex();
-        // In an idle cluster, a voter whose disk hangs has as long a log as any other.
+        // Without a probe, a voter whose disk hangs would have as long a log as any other in an
+        // idle cluster. With only one candidate, there is nothing to compare.
         CompletionStage<?> probed =
-                others().count() > 1 ? probe(committed) : CompletableFuture.completedStage(null);
+                otherConnectedVoters().count() > 1
+                        ? probe(committed)
+                        : CompletableFuture.completedStage(null);
         return decide(
                 probed,
-                committed + 1,
+                /* fresh= */ committed + 1,
                 tried,
-                (status, ids) -> {
+                (status, fitIds) -> {
                     OptionalLong any =
-                            SuccessorRanking.choose(status, committed, ids, tried, this::isReached);
+                            SuccessorRanking.choose(
+                                    status, committed, fitIds, tried, this::isReached);
                     if (any.isEmpty() || !isDoubted(any.getAsLong())) {
                         return any;
                     }
                     OptionalLong trusted =
                             SuccessorRanking.chooseTrusted(
-                                    status, committed, ids, tried, this::isTrusted);
+                                    status, committed, fitIds, tried, this::isTrusted);
                     return trusted.isPresent() && trusted.getAsLong() != tried ? trusted : any;
                 });
     }
 
     /**
-     * Chooses among the voters that are not doubted and have just stored an entry; may be empty.
+     * Proposes a probe, and chooses among the voters that are not doubted and have stored it. The
+     * result is empty if there is no such voter.
      */
     CompletableFuture<OptionalLong> chooseTrusted(long tried) {
         long fresh = member.committedIndex() + 1;
@@ -78,8 +86,9 @@ public record SuccessorFinder(
                 new InternalProposer(member).probe(),
                 fresh,
                 tried,
-                (status, ids) ->
-                        SuccessorRanking.chooseTrusted(status, fresh, ids, tried, this::isTrusted));
+                (status, fitIds) ->
+                        SuccessorRanking.chooseTrusted(
+                                status, fresh, fitIds, tried, this::isTrusted));
     }
 
     /**
@@ -100,7 +109,7 @@ public record SuccessorFinder(
 
     /** Whether another voter is connected that is not doubted. */
     boolean hasTrustedVoter() {
-        return others().anyMatch(this::isTrusted);
+        return otherConnectedVoters().anyMatch(this::isTrusted);
     }
 
     private boolean isTrusted(long id) {
@@ -111,14 +120,17 @@ public record SuccessorFinder(
         return peers.connectedSinceNanos(id).isPresent();
     }
 
-    private LongStream others() {
+    private LongStream otherConnectedVoters() {
         return member.members().stream()
                 .filter(each -> !each.isLearner() && each.id() != member.memberId())
                 .mapToLong(ClusterMember::id)
                 .filter(this::isReached);
     }
 
-    /** Completes when a quorum has stored a new entry, and soon in any case. */
+    /**
+     * Proposes a probe. Completes when an entry after {@code committed} is applied, or after {@link
+     * #PROBE_NANOS}.
+     */
     private CompletionStage<Void> probe(long committed) {
         var _ = new InternalProposer(member).probe();
         return awaitApplied(committed + 1, PROBE_NANOS);
@@ -135,8 +147,8 @@ public record SuccessorFinder(
     }
 
     /**
-     * A cold voter may have made the probe's quorum just before a warm one responds. So if a cold
-     * one is chosen although a warm one is connected, this waits a moment and decides again.
+     * Waits for the probe and for the IDs of the fit members, and then lets {@code rule} choose
+     * from raft's status and those IDs. A warm voter that is as good replaces a cold choice.
      *
      * @param fresh the index of the probe
      */
@@ -147,21 +159,25 @@ public record SuccessorFinder(
             BiFunction<Status, Set<Long>, OptionalLong> rule) {
         return fit.get()
                 .exceptionally(_ -> Set.of())
-                .thenCombine(probed.handle((_, _) -> true), (ids, _) -> ids)
-                .thenCompose(ids ->
+                .thenCombine(probed.handle((_, _) -> true), (fitIds, _) -> fitIds)
+                .thenCompose(fitIds ->
                         inspectTwiceIfCold(status ->
-                                preferWarm(status, rule.apply(status, ids), fresh, ids, tried)))
+                                preferWarm(
+                                        status, rule.apply(status, fitIds), fresh, fitIds, tried)))
                 .toCompletableFuture();
     }
 
     /**
      * Applies the rule to raft's status, and again after a moment if it chose a cold voter although
-     * a warm one is connected.
+     * a warm one is connected. The cold voter may have completed the probe's quorum just before the
+     * warm one responded.
      */
     private CompletionStage<OptionalLong> inspectTwiceIfCold(Function<Status, OptionalLong> rule) {
+        // No entry has the index Long.MAX_VALUE, so waiting for it serves as a timer.
         return inspect(rule)
                 .thenCompose(first ->
-                        first.stream().anyMatch(peers::isCold) && !others().allMatch(peers::isCold)
+                        first.stream().anyMatch(peers::isCold)
+                                        && !otherConnectedVoters().allMatch(peers::isCold)
                                 ? awaitApplied(Long.MAX_VALUE, WARM_VOTER_NANOS)
                                         .thenCompose(_ -> inspect(rule))
                                 : CompletableFuture.completedStage(first));

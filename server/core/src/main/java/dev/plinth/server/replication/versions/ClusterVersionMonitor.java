@@ -24,7 +24,7 @@ public final class ClusterVersionMonitor {
     private volatile boolean isUnderWay;
 
     /**
-     * @param releases the members' versions
+     * @param releases knows the members' versions
      */
     public ClusterVersionMonitor(LocalMember member, MemberVersionPoller releases, Log log) {
         this.member = member;
@@ -55,14 +55,15 @@ public final class ClusterVersionMonitor {
                 refusal -> ended(wanted, refusal));
     }
 
+    /** The cluster version to propose now; null if there is nothing to propose. */
     private @Nullable String wanted() {
         MemberVersionPoller.Round known = releases.round();
         if (known == null) {
             return null;
         }
-        String now = member.clusterVersion();
+        String current = member.clusterVersion();
         String lowest = known.lowest();
-        if (now == null) {
+        if (current == null) {
             return lowest == null ? UNDECIDED : lowest;
         }
         if (lowest == null) {
@@ -70,15 +71,18 @@ public final class ClusterVersionMonitor {
         }
         String target = member.downgradeTarget();
         if (target != null) {
-            return loweredTo(target, now, lowest);
+            return loweredTo(target, current, lowest);
         }
-        return Versions.compare(now, lowest) < 0 ? lowest : null;
+        return Versions.compare(current, lowest) < 0 ? lowest : null;
     }
 
-    /** The target if all members support it, otherwise null. Some may already run that version. */
-    private @Nullable String loweredTo(String target, String now, String lowest) {
+    /**
+     * Returns the downgrade's target if it is one minor version below the current cluster version
+     * and all members support it; otherwise null. Some members may already run the target version.
+     */
+    private @Nullable String loweredTo(String target, String current, String lowest) {
         boolean isReachable =
-                Versions.isOneMinorBelow(target, now) && Versions.compare(target, lowest) <= 0;
+                Versions.isOneMinorBelow(target, current) && Versions.compare(target, lowest) <= 0;
         return isReachable ? target : null;
     }
 

@@ -25,6 +25,7 @@ public final class DowngradeMonitor {
     public void turn() {
         String target = member.downgradeTarget();
         MemberVersionPoller.Round known = releases.round();
+        // round() has the members' versions only on the leader, and is null elsewhere.
         if (target != null && known != null && known.areAll(target)) {
             downgrades.finish();
         }

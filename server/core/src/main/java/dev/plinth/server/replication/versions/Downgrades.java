@@ -16,10 +16,10 @@ import java.util.regex.Pattern;
 
 /**
  * Downgrades the cluster by one minor version. It announces the target version, so that the leader
- * lowers the cluster version, and ends when all members run that version.
+ * lowers the cluster version, and the downgrade ends when all members run that version.
  *
- * <p>A stage returns the cluster version as {@code major.minor}, and only ever fails with a {@link
- * RefusedException}.
+ * <p>Each public method returns a stage that completes with the cluster version as {@code
+ * major.minor}, and only ever fails with a {@link RefusedException}.
  */
 public final class Downgrades {
     private static final Pattern VERSION = Pattern.compile("(\\d{1,9})\\.(\\d{1,9})(\\.\\d{1,9})?");
@@ -47,7 +47,7 @@ public final class Downgrades {
         return check(version)
                 .thenCompose(target -> {
                     String before = clusterVersion();
-                    return announce(target, true).thenApply(_ -> before);
+                    return announce(target, /* isEnabled= */ true).thenApply(_ -> before);
                 })
                 .whenComplete((_, failure) -> {
                     if (failure != null) {
@@ -67,7 +67,7 @@ public final class Downgrades {
                         .thenCompose(_ ->
                                 member.downgradeTarget() == null
                                         ? refused(EtcdError.NO_DOWNGRADE_IN_PROGRESS)
-                                        : announce("", false))
+                                        : announce(/* target= */ "", /* isEnabled= */ false))
                         .toCompletableFuture();
         if (member.runsAs(CompatVersion.V3_5)) {
             return ended.thenApply(_ -> clusterVersion());
@@ -83,7 +83,7 @@ public final class Downgrades {
     /** Announces the end of the downgrade. Only for the leader. */
     void finish() {
         var _ =
-                announce("", false)
+                announce(/* target= */ "", /* isEnabled= */ false)
                         .whenComplete((_, failure) -> {
                             if (failure == null) {
                                 log.info("the cluster has been downgraded");
@@ -93,6 +93,7 @@ public final class Downgrades {
                         });
     }
 
+    /** Checks that a downgrade may begin, and returns its target as {@code major.minor.0}. */
     private CompletionStage<String> check(String version) {
         Matcher parts = VERSION.matcher(version);
         if (!parts.matches()) {

@@ -25,17 +25,17 @@ public final class MemberVersionPoller {
     }
 
     /**
-     * The result of one round.
+     * The result of one round, in which the leader asks each member once.
      *
      * @param term the term in which this member was the leader
-     * @param endedNanos monotonic time
+     * @param endedNanos when the round ended, as monotonic time
      * @param releases the known versions, including this member's
      * @param isComplete whether every member has responded
      */
     record Round(long term, long endedNanos, List<String> releases, boolean isComplete) {
         /**
-         * The highest cluster version, {@code major.minor.0}, that every member supports; null if
-         * any version is unknown.
+         * The lowest of the members' versions, as {@code major.minor.0}. That is the highest
+         * cluster version that all of them support. Returns null if any version is unknown.
          */
         @Nullable String lowest() {
             return isComplete
@@ -94,7 +94,7 @@ public final class MemberVersionPoller {
             return;
         }
         if (member.members().size() == 1) {
-            // There is no one to wait for.
+            // This is the only member, so askAll() does not block.
             askAll();
         } else {
             background.execute(this::askAll);

@@ -22,12 +22,15 @@ import org.jspecify.annotations.Nullable;
 /** Raises the cluster version when an operator asks for it. Any member can do that. Any thread. */
 public final class Upgrades {
     /**
-     * The action of etcd's Downgrade call that asks for an upgrade. It is far from etcd's own
-     * actions, and etcd refuses it with "unknown method".
+     * The action of etcd's Downgrade call that asks for an upgrade. Its number is far above those
+     * of etcd's own actions, and etcd refuses it with "unknown method".
      */
     public static final int ACTION = 100;
 
-    /** How long to wait for another member, so that ctl hears of it before its own timeout. */
+    /**
+     * How long to wait for another member, so that {@code plinth ctl} learns of a silent member
+     * before its own timeout.
+     */
     public static final long ASK_NANOS = 3_000_000_000L;
 
     private static final Pattern VERSION = Pattern.compile("v?(\\d{1,9}\\.\\d{1,9})(\\.\\d{1,9})?");
@@ -52,8 +55,8 @@ public final class Upgrades {
     }
 
     /**
-     * Raises the cluster to a version such as {@code 3.7}, if every member confirms that it can
-     * follow. Does nothing if the cluster already has it.
+     * Raises the cluster to a version such as {@code 3.7}, if every member confirms that it can run
+     * as that version. Does nothing if the cluster already has it.
      *
      * @return the cluster version from before, as {@code major.minor}; fails only with a {@link
      *     RefusedException}
@@ -64,10 +67,11 @@ public final class Upgrades {
             return refused("the version to upgrade to must look like 3.7");
         }
         String target = parts.group(1) + ".0";
-        return proposals.afterBarrier().thenCompose(_ -> raiseUpToDate(target));
+        // The read barrier makes sure that this member knows the current cluster version.
+        return proposals.afterBarrier().thenCompose(_ -> raiseAfterBarrier(target));
     }
 
-    private CompletionStage<String> raiseUpToDate(String target) {
+    private CompletionStage<String> raiseAfterBarrier(String target) {
         String now = member.clusterVersion();
         if (now == null) {
             return CompletableFuture.failedStage(RefusedException.of(EtcdError.NOT_CAPABLE));
@@ -84,10 +88,10 @@ public final class Upgrades {
         }
         return order == 0
                 ? CompletableFuture.completedStage(before)
-                : requireAllFollow(target).thenCompose(_ -> set(target)).thenApply(_ -> before);
+                : requireAllSupport(target).thenCompose(_ -> set(target)).thenApply(_ -> before);
     }
 
-    private CompletionStage<Void> requireAllFollow(String target) {
+    private CompletionStage<Void> requireAllSupport(String target) {
         List<CompletableFuture<@Nullable String>> asked =
                 member.members().stream()
                         .map(other ->
@@ -111,7 +115,10 @@ public final class Upgrades {
                 });
     }
 
-    /** Why a member would not follow; null if it would. */
+    /**
+     * Why a member keeps the cluster from being raised to the target version; null if it supports
+     * that version.
+     */
     private @Nullable String obstacle(ClusterMember other, String target) {
         String release;
         try {

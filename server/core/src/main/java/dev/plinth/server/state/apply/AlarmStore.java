@@ -19,17 +19,23 @@ import org.jspecify.annotations.Nullable;
  * <p>The apply thread changes them within an entry; any thread may read them. They are stored in
  * bucket {@code alarm}, with the encoded {@code AlarmMember} as the key and an empty value.
  *
- * <p>The pause of the autopilot is kept here too. Its entry deactivates an alarm of a type that
- * does not exist, which etcd and earlier releases apply without any effect. It is stored in bucket
- * {@code cluster}, from which a restore deletes it, and no list of alarms shows it.
+ * <p>This class also records whether the autopilot, Plinth's automatic maintenance, is paused. The
+ * log entry for a pause deactivates an alarm of a type that does not exist, so etcd and earlier
+ * releases apply it without any effect. The pause is stored in bucket {@code cluster}, from which a
+ * restore deletes it, and no list of alarms shows it.
  */
 public final class AlarmStore {
     private static final byte[] NO_VALUE = {};
 
-    /** The types for the autopilot. With a pause, the member's id is the time in seconds. */
+    /**
+     * The alarm type that pauses the autopilot. The request's member ID then holds the start of the
+     * pause, in seconds since 1970.
+     */
     private static final int PAUSE = 0x504c01;
 
+    /** The alarm type that ends the pause. */
     private static final int RESUME = 0x504c02;
+
     private static final byte[] PAUSE_KEY = "plinthAutopilotPausedSince".getBytes(US_ASCII);
 
     private Backend backend;
@@ -84,7 +90,7 @@ public final class AlarmStore {
                 .build();
     }
 
-    /** Null unless the autopilot is paused. */
+    /** When the pause of the autopilot began; null if it is not paused. */
     public @Nullable Instant autopilotPausedSince() {
         return pausedSince;
     }
@@ -106,7 +112,7 @@ public final class AlarmStore {
 
     public boolean isActive(AlarmType type) {
         List<AlarmMember> now = active;
-        // Each write asks, so this makes no iterator.
+        // Every write calls this method, so the loop avoids allocating an iterator.
         for (int i = 0; i < now.size(); i++) {
             if (now.get(i).getAlarm() == type) {
                 return true;
@@ -124,7 +130,10 @@ public final class AlarmStore {
         return false;
     }
 
-    /** Whether a member may have wrong keys: CORRUPT names it, or cannot tell who is wrong. */
+    /**
+     * Whether a member may have wrong keys: a CORRUPT alarm names it, or has the member ID 0, which
+     * means that it is unknown which member is wrong.
+     */
     public boolean suspects(long memberId) {
         return isActive(AlarmType.CORRUPT, memberId) || isActive(AlarmType.CORRUPT, 0);
     }
@@ -141,7 +150,10 @@ public final class AlarmStore {
         return alarm;
     }
 
-    /** Deactivates an alarm. Returns null if it was not active. */
+    /**
+     * Deactivates an alarm. Returns null if it was not active. The types {@link #PAUSE} and {@link
+     * #RESUME} pause and resume the autopilot.
+     */
     @Nullable AlarmMember deactivate(long memberId, int type) {
         if (type == PAUSE && pausedSince == null) {
             Instant since =

@@ -53,15 +53,15 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The checks run in this order: corrupt alarm, space alarm, permissions, quotas of key prefixes.
  *
- * <p>The most common writes are {@linkplain PlainWrite read in place}, and the store may keep
- * referring to their values. So an entry's array must never change.
+ * <p>The most common writes are parsed by {@link PlainWrite} without copying them out of the entry,
+ * and the store may keep referring to their values. So an entry's array must never change.
  */
 public final class Applier {
     /**
      * The replicated state, which entries change.
      *
      * @param cluster the cluster's attributes
-     * @param v2 decides about keys of the V2 API
+     * @param v2 is told about entries that create keys of the V2 API, which Plinth does not serve
      * @param consistentIndex index of the last entry whose effects are in the database: the one
      *     before the current entry. It becomes part of new auth tokens
      */
@@ -82,7 +82,7 @@ public final class Applier {
     private final Waiters waiters;
     private final Runnable raiseNoSpace;
     private final Clock clock;
-    private final ResponseMemoryCheck room;
+    private final ResponseMemoryCheck responseMemory;
     private final TxnExecutor executor;
     private final AuthStore auth;
     private final AuthApplier authApplier;
@@ -119,10 +119,14 @@ public final class Applier {
         this.waiters = waiters;
         this.raiseNoSpace = raiseNoSpace;
         this.clock = clock;
-        this.room = new ResponseMemoryCheck(bytes -> waiters.mayReturn(entry.requestId(), bytes));
+        this.responseMemory =
+                new ResponseMemoryCheck(bytes -> waiters.mayReturn(entry.requestId(), bytes));
         this.executor =
                 new TxnExecutor(
-                        lessor, new NamespaceCheck(store.quotas()), recorder.operations(), room);
+                        lessor,
+                        new NamespaceCheck(store.quotas()),
+                        recorder.operations(),
+                        responseMemory);
         this.authApplier = state.auth();
         this.auth = authApplier.store();
         this.rights = new RequestRights(auth, lessor);
@@ -137,7 +141,7 @@ public final class Applier {
 
     /**
      * Sets the code that applies the changes of an extension's own state. Without it, such changes
-     * have no effect. Only before the first entry.
+     * have no effect. Call this before the first entry is applied.
      */
     public void extendWith(ExtensionChange newExtensionChange) {
         extensionChange = newExtensionChange;
@@ -148,42 +152,45 @@ public final class Applier {
      *
      * @param data array with the entry's bytes: an {@code InternalRaftRequest} or a V2 request of
      *     an old member
-     * @param newer false if the database already contains the effects of this entry, because its
+     * @param isNew false if the database already contains the effects of this entry, because its
      *     index is not above the consistent index; then only the cluster's attributes in memory are
      *     updated
      * @throws IllegalStateException if no version could have written this entry; the member must
      *     stop
      */
-    public void apply(byte[] data, int offset, int length, boolean newer) {
-        V2Request old = V2Request.find(entry, data, offset, length);
-        if (old != null) {
-            applyV2(old, newer);
+    public void apply(byte[] data, int offset, int length, boolean isNew) {
+        // This also loads `entry`, from which the code below reads every other kind of request.
+        V2Request v2Request = V2Request.find(entry, data, offset, length);
+        if (v2Request != null) {
+            applyV2(v2Request, isNew);
             return;
         }
         if (entry.requestId() == 0) {
             throw new IllegalStateException("log entry without a request id");
         }
         try {
-            applyRequest(newer);
+            applyRequest(isNew);
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException(
                     "log entry of kind " + entry.field() + " cannot be decoded", e);
         }
     }
 
-    private void applyRequest(boolean newer) throws InvalidProtocolBufferException {
+    private void applyRequest(boolean isNew) throws InvalidProtocolBufferException {
         long id = entry.requestId();
-        if (applyToCluster(newer)) {
+        if (applyToCluster(isNew)) {
             waiters.complete(id, done(ResponseBody.EMPTY));
             return;
         }
-        if (!newer) {
+        if (!isNew) {
             return;
         }
         if (AuthApplier.onlyReads(entry.field()) && !waiters.isWaiting(id)) {
             return;
         }
-        // Other requests are rare. They may take long, and their waiters may look at the state.
+        // The results of puts and transactions may be held back, to be delivered together. Other
+        // requests are rare, may take long, and have waiters that may look at the state. So the
+        // held results are released before such a request, and its own result is never held.
         boolean isFrequent =
                 entry.field() == InternalRaftRequest.PUT_FIELD_NUMBER
                         || entry.field() == InternalRaftRequest.TXN_FIELD_NUMBER;
@@ -200,9 +207,9 @@ public final class Applier {
         } catch (MvccException refused) {
             result = new ApplyResult.Refused(MvccRefusals.refusal(refused));
         }
-        result = unlessTooLarge(unlessUnread(result));
+        result = unlessTooLarge(unlessDamaged(result));
         if (isRefused(result, EtcdError.NAMESPACE_QUOTA_EXCEEDED)) {
-            // Counts this for the metrics.
+            // Count the refusal for the metrics.
             store.quotas().refused();
         }
         if (isRefused(result, EtcdError.NO_SPACE) && !alarms.isActive(AlarmType.NOSPACE)) {
@@ -219,9 +226,9 @@ public final class Applier {
     /**
      * Turns a result into an error if a damaged page kept a part of its response from being read.
      */
-    private ApplyResult unlessUnread(ApplyResult result) {
-        DatabaseException.Corrupted unread = executor.takeUnread();
-        return unread == null || !(result instanceof ApplyResult.Done done)
+    private ApplyResult unlessDamaged(ApplyResult result) {
+        DatabaseException.Corrupted damage = executor.takeDamagedPage();
+        return damage == null || !(result instanceof ApplyResult.Done done)
                 ? result
                 : new ApplyResult.Refused(
                         RefusedException.of(
@@ -229,7 +236,7 @@ public final class Applier {
                                 "the request was applied at revision "
                                         + done.revision()
                                         + ", but its response needs a damaged page: "
-                                        + unread.getMessage()));
+                                        + damage.getMessage()));
     }
 
     /**
@@ -238,7 +245,8 @@ public final class Applier {
      * its call.
      */
     private ApplyResult unlessTooLarge(ApplyResult result) {
-        return !room.end() || !(result instanceof ApplyResult.Done done)
+        boolean lacksPairs = responseMemory.end();
+        return !lacksPairs || !(result instanceof ApplyResult.Done done)
                 ? result
                 : new ApplyResult.Refused(
                         RefusedException.of(
@@ -280,21 +288,21 @@ public final class Applier {
         return true;
     }
 
-    private void applyV2(V2Request request, boolean newer) {
+    private void applyV2(V2Request request, boolean isNew) {
         switch (request) {
             case V2Request.MemberAttributes(
                             long id,
                             long memberId,
                             String name,
                             List<String> urls) -> {
-                cluster.setMemberAttributes(memberId, name, urls, newer);
+                cluster.setMemberAttributes(memberId, name, urls, isNew);
                 waiters.complete(id, done(ResponseBody.EMPTY));
             }
             case V2Request.WithoutEffect() -> {}
             case V2Request.Creation(String path) ->
                     v2.found(path, "entry " + (consistentIndex.getAsLong() + 1) + " of the log");
             case V2Request.ClusterVersion(long id, String version) -> {
-                cluster.setClusterVersion(version, newer);
+                cluster.setClusterVersion(version, isNew);
                 waiters.complete(id, done(ResponseBody.EMPTY));
             }
         }
@@ -317,15 +325,15 @@ public final class Applier {
             case InternalRaftRequest.ALARM_FIELD_NUMBER ->
                     alarm(entry.parse(AlarmRequest.parser()));
             // Neither changes anything. Only very old members sent ranges through the log, and no
-            // one here waits for one. The other request exists for etcd's own tests.
+            // one here waits for one. DOWNGRADE_VERSION_TEST exists for etcd's own tests.
             case InternalRaftRequest.RANGE_FIELD_NUMBER,
                     InternalRaftRequest.DOWNGRADE_VERSION_TEST_FIELD_NUMBER ->
                     done(ResponseBody.EMPTY);
-            default -> administer();
+            default -> applyAuthRequest();
         };
     }
 
-    private ApplyResult administer() throws RefusedException, InvalidProtocolBufferException {
+    private ApplyResult applyAuthRequest() throws RefusedException, InvalidProtocolBufferException {
         int field = entry.field();
         if (!AuthApplier.handles(field)) {
             throw new IllegalStateException("log entry of unknown kind " + field);
@@ -351,8 +359,10 @@ public final class Applier {
     }
 
     /**
-     * Does the same as {@link #put} or {@link #txn}, with far less code. Changes nothing and
-     * returns null if the case needs them: for prefix quotas, a missing lease or a failed compare.
+     * Executes the write in {@link #plain}: a put, or a guarded put, which is a transaction that
+     * makes one put if its key has a certain revision. This is the fast path of {@link #put} and
+     * {@link #txn}. It changes nothing and returns null if the write needs those methods: because
+     * of prefix quotas, a missing lease or a failed compare.
      */
     private @Nullable ApplyResult writePlain() throws RefusedException {
         long lease = plain.lease();
@@ -398,7 +408,8 @@ public final class Applier {
 
     private ApplyResult txn(TxnRequest request) throws RefusedException {
         if (TxnRanges.hasAny(request)) {
-            // It may take long, and the responses to earlier entries must not wait for it.
+            // A transaction with ranges may take long, and the responses to earlier entries must
+            // not wait for it.
             waiters.release();
         }
         checkNotCorrupt();
@@ -466,9 +477,10 @@ public final class Applier {
     }
 
     private ApplyResult alarm(AlarmRequest request) throws RefusedException {
-        ByteString added = entry.extensionChange();
-        if (added != null) {
-            extensionChange.apply(added);
+        // An extension's change travels in an extra field of an entry that lists the alarms.
+        ByteString change = entry.extensionChange();
+        if (change != null) {
+            extensionChange.apply(change);
         }
         int type = request.getAlarmValue();
         AlarmResponse.Builder response = AlarmResponse.newBuilder();
@@ -477,14 +489,14 @@ public final class Applier {
             case ACTIVATE -> {
                 if (type != AlarmType.NONE_VALUE) {
                     AlarmMember raised = alarms.activate(request.getMemberID(), type);
-                    recorder.alarm(raised, true);
+                    recorder.alarm(raised, /* isActive= */ true);
                     response.addAlarms(raised);
                 }
             }
             case DEACTIVATE -> {
                 AlarmMember removed = alarms.deactivate(request.getMemberID(), type);
                 if (removed != null) {
-                    recorder.alarm(removed, false);
+                    recorder.alarm(removed, /* isActive= */ false);
                     response.addAlarms(removed);
                 }
             }

@@ -27,14 +27,17 @@ import java.util.Locale;
  * thread may call {@link #read}. An entry costs two clock reads and two additions.
  */
 public final class ApplyRecorder {
-    /** The field numbers of all types of requests in a log entry are below this. */
+    /**
+     * An upper bound for the field numbers of {@code InternalRaftRequest}. The field number
+     * identifies the type of a request, and indexes the arrays of histograms below.
+     */
     private static final int FIELDS = 2048;
 
     private final Clock clock;
     private final RemoteWriteCounter othersWrites = new RemoteWriteCounter();
     private final long slowNanos;
     private final Log log;
-    private final Labeled<Histogram> seconds;
+    private final Labeled<Histogram> applySeconds;
     private final Histogram[] succeeded = new Histogram[FIELDS];
     private final Histogram[] failed = new Histogram[FIELDS];
     private final Histogram rangeSeconds;
@@ -44,7 +47,7 @@ public final class ApplyRecorder {
     private final Labeled<Gauge> alarms;
     private final Counter granted;
     private final Counter revoked;
-    private final Histogram grantedSeconds;
+    private final Histogram leaseTtlSeconds;
 
     /**
      * Registers the metrics.
@@ -55,7 +58,7 @@ public final class ApplyRecorder {
         this.clock = clock;
         this.slowNanos = slowNanos;
         this.log = log;
-        seconds =
+        applySeconds =
                 metrics.histograms(
                         "etcd_server_apply_duration_seconds",
                         "The latency distributions of v2/v3 apply called by backend.",
@@ -92,7 +95,7 @@ public final class ApplyRecorder {
                 metrics.counter(
                         "etcd_debugging_lease_revoked_total",
                         "The total number of revoked leases.");
-        grantedSeconds =
+        leaseTtlSeconds =
                 metrics.histogram(
                         "etcd_debugging_lease_ttl_total",
                         "Bucketed histogram of lease TTLs.",
@@ -107,6 +110,7 @@ public final class ApplyRecorder {
         return operations;
     }
 
+    /** The counter of applied requests that other members have proposed. */
     public RemoteWriteCounter othersWrites() {
         return othersWrites;
     }
@@ -160,11 +164,11 @@ public final class ApplyRecorder {
     private Histogram series(int field, boolean isSuccess) {
         Histogram[] all = isSuccess ? succeeded : failed;
         if (field < 0 || field >= FIELDS) {
-            return seconds.with("v3", "unknown", Boolean.toString(isSuccess));
+            return applySeconds.with("v3", "unknown", Boolean.toString(isSuccess));
         }
         Histogram known = all[field];
         if (known == null) {
-            known = seconds.with("v3", operation(field), Boolean.toString(isSuccess));
+            known = applySeconds.with("v3", operation(field), Boolean.toString(isSuccess));
             all[field] = known;
         }
         return known;
@@ -188,7 +192,7 @@ public final class ApplyRecorder {
      *
      * @param kind {@code range} or {@code txn}
      * @param request the request, without values
-     * @param responseCount number of pairs found
+     * @param responseCount number of key-value pairs found
      */
     public void read(
             String kind,
@@ -217,6 +221,7 @@ public final class ApplyRecorder {
         }
     }
 
+    /** Records that an alarm was raised or disarmed. */
     void alarm(AlarmMember alarm, boolean isActive) {
         String type =
                 alarm.getAlarm() == AlarmType.UNRECOGNIZED
@@ -227,11 +232,13 @@ public final class ApplyRecorder {
         log.warn(isActive ? "alarm raised" : "alarm disarmed", "alarm", type, "from", member);
     }
 
+    /** Records that a lease was granted. */
     void granted(long ttlSeconds) {
         granted.increment();
-        grantedSeconds.observe((double) ttlSeconds);
+        leaseTtlSeconds.observe((double) ttlSeconds);
     }
 
+    /** Records that a lease was revoked. */
     void revoked() {
         revoked.increment();
     }

@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
  *
  * <p>A request is allowed if the size plus the request's charge is below the limit. The
  * <em>charge</em> estimates how many bytes a request adds. A request with no charge is always
- * allowed. Any thread.
+ * allowed. Any thread may use this class.
  */
 public final class BackendQuota {
     public static final long DEFAULT_BYTES = 2L << 30;
@@ -31,7 +31,7 @@ public final class BackendQuota {
         limitTo(configuredBytes);
     }
 
-    /** Changes the limit. An alarm that the old one has raised stays. */
+    /** Changes the limit. A NOSPACE alarm that was raised under the old limit stays active. */
     public void limitTo(long configuredBytes) {
         limitBytes = configuredBytes == 0 ? DEFAULT_BYTES : configuredBytes;
     }
@@ -49,7 +49,7 @@ public final class BackendQuota {
 
     /** Whether not even the smallest put is allowed. */
     public boolean isFull() {
-        return !admits(charge(1, 0));
+        return !admits(charge(/* keyBytes= */ 1, /* valueBytes= */ 0));
     }
 
     public static long charge(PutRequest request) {

@@ -3,9 +3,10 @@ package dev.plinth.server.state.apply;
 import java.util.List;
 
 /**
- * The cluster's attributes, which entries can change.
+ * The cluster's attributes that log entries can change: its version, a downgrade, and the names and
+ * client URLs of its members.
  *
- * <p>Entries below the consistent index are replayed with {@code persist} set to false, because the
+ * <p>Entries up to the consistent index are replayed with {@code persist} set to false, because the
  * database already contains them and only the memory needs an update. Only the apply loop calls
  * this.
  */

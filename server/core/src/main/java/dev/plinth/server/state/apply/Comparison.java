@@ -12,10 +12,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Evaluates the compares of transactions.
  *
- * <p>A compare over an interval succeeds if every pair in the interval satisfies it. If there are
- * no pairs, it compares with zeros. The exception is the value: such a compare always fails,
- * because the protocol cannot distinguish a missing value from an empty one. An operand for another
- * target counts as zero or empty.
+ * <p>A compare over an interval succeeds if every key-value pair in the interval satisfies it. If
+ * there are no pairs, the version, the revisions and the lease count as zero. A compare of values
+ * then always fails, because the protocol cannot distinguish a missing value from an empty one. If
+ * the operand of a compare does not match its target, such as a version for the target VALUE, the
+ * operand counts as zero or empty.
  *
  * <p>A compare of values copies its operand once, and no stored value.
  */
@@ -52,16 +53,21 @@ final class Comparison {
             Compare compare, @Nullable ValueOperand value, RangeResult pairs) {
         boolean holds = true;
         for (int i = 0; holds && i < pairs.size(); i++) {
-            int order = value == null ? compared(compare, pairs, i) : value.compared(pairs, i);
+            int order =
+                    value == null ? compareField(compare, pairs, i) : value.compareStored(pairs, i);
             holds = satisfied(compare, order);
         }
         if (needsPairs(compare)) {
+            // Throws if a database page from which the loop has read is damaged.
             pairs.recheck();
         }
         return holds;
     }
 
-    /** The index knows revisions and versions, so most compares need no page of the database. */
+    /**
+     * Whether the compare must read the stored pairs from the database. The key index in memory has
+     * the revisions and versions, but neither values nor leases.
+     */
     private static boolean needsPairs(Compare compare) {
         return compare.getTarget() == Compare.CompareTarget.VALUE
                 || compare.getTarget() == Compare.CompareTarget.LEASE;
@@ -72,8 +78,8 @@ final class Comparison {
         return new RangeQuery(
                 compare.getKey().toByteArray(),
                 end,
-                PIECE_KEYS,
-                0,
+                /* limit= */ PIECE_KEYS,
+                /* revision= */ 0,
                 RangeQuery.SortOrder.NONE,
                 RangeQuery.SortTarget.KEY,
                 needsPairs(compare) ? RangeQuery.KeysOnly.NO : RangeQuery.KeysOnly.FROM_INDEX,
@@ -81,7 +87,11 @@ final class Comparison {
                 RangeQuery.RevisionFilter.NONE);
     }
 
-    private static int compared(Compare compare, RangeResult pairs, int i) {
+    /**
+     * Compares the target field of pair {@code i} with the operand, as {@link Long#compare} does.
+     * {@link ValueOperand} handles values.
+     */
+    private static int compareField(Compare compare, RangeResult pairs, int i) {
         return switch (compare.getTarget()) {
             case VERSION -> Long.compare(pairs.version(i), operand(compare));
             case CREATE -> Long.compare(pairs.createRevision(i), operand(compare));
@@ -91,7 +101,9 @@ final class Comparison {
         };
     }
 
-    /** Compares stored values where they are. */
+    /**
+     * The operand of a compare of values. It is compared with stored values without copying them.
+     */
     private static final class ValueOperand {
         private final KeyValueView pair = new KeyValueView();
         private final byte[] bytes;
@@ -102,7 +114,11 @@ final class Comparison {
             this.segment = MemorySegment.ofArray(bytes);
         }
 
-        int compared(RangeResult pairs, int i) {
+        /**
+         * Returns a negative number if the value of pair {@code i} sorts before the operand, 0 if
+         * they are equal, and otherwise a positive number.
+         */
+        int compareStored(RangeResult pairs, int i) {
             MemorySegment stored = pairs.memory(i);
             long from =
                     pair.wrap(stored, pairs.encodedOffset(i), pairs.encodedSize(i)).valueOffset();

@@ -78,7 +78,7 @@ final class EntryReader {
                     bodyLength = in.readRawVarint32();
                     bodyOffset = offset + in.getTotalBytesRead();
                     in.skipRawBytes(bodyLength);
-                    if (number == V2_FIELD && isMethod()) {
+                    if (number == V2_FIELD && isV2MethodName()) {
                         throw new InvalidProtocolBufferException("a V2 request by itself");
                     }
                 } else if (!in.skipField(tag)) {
@@ -97,11 +97,12 @@ final class EntryReader {
     }
 
     /**
-     * Whether the whole entry is a V2 request, with field 2 as its method. Its other fields have
-     * the same wire types as ours, so field 2 is the only way to tell. Otherwise, field 2 is an
-     * embedded request, and a method's name would not be a valid one.
+     * Whether the field just read, field 2, is the name of a V2 method. Then the whole entry is a
+     * bare V2 request and no {@code InternalRaftRequest}. The other fields of the two messages have
+     * the same wire types, so only field 2 tells them apart. In an {@code InternalRaftRequest} it
+     * holds an embedded V2 request, and no method's name is a valid encoding of one.
      */
-    private boolean isMethod() {
+    private boolean isV2MethodName() {
         if (bodyLength > METHOD_BYTES_MAX) {
             return false;
         }
@@ -144,7 +145,10 @@ final class EntryReader {
         return field;
     }
 
-    /** Reads the request in place. Returns false if it has none of the forms that allow that. */
+    /**
+     * Parses the request into {@code write} without copying it. Returns false unless it is one of
+     * the simple puts and transactions that {@link PlainWrite} accepts.
+     */
     boolean readInto(PlainWrite write) {
         return field == InternalRaftRequest.PUT_FIELD_NUMBER
                 ? write.readPut(data, bodyOffset, bodyLength)
@@ -173,7 +177,8 @@ final class EntryReader {
 
     /** Decodes the request. Its byte strings share the entry's array. */
     <T extends MessageLite> T parse(Parser<T> parser) throws InvalidProtocolBufferException {
-        // The decoder ignores aliasing for a plain array, because that might change.
+        // Decode from a ByteString: the decoder ignores enableAliasing for a plain array, whose
+        // content might change.
         CodedInputStream in = body().newCodedInput();
         in.enableAliasing(true);
         in.setRecursionLimit(RequestValidator.NESTED_MESSAGES_MAX);

@@ -13,7 +13,8 @@ import java.io.UncheckedIOException;
 import java.util.Arrays;
 
 /**
- * Builds a log entry around a request, in its final array from the start.
+ * Builds a log entry around a request. The array of the entry is allocated first, so that the
+ * request can be read straight into it.
  *
  * <pre>
  *  +-----------+--------+---------------+---------------------------+-------+
@@ -24,8 +25,9 @@ import java.util.Arrays;
  * </pre>
  *
  * <p>The request's bytes are copied once, from the socket's buffer to their place here. The id and
- * the user become known later and are added in the spare room. {@link #encode} also takes requests
- * whose field number is above the header's, and puts them after it.
+ * the user become known later and are added as the header, for which {@link #reserve} leaves room.
+ * {@link #encode} also takes requests whose field number is above the header's, and puts them after
+ * it.
  */
 public final class EntryWriter {
     /**
@@ -41,7 +43,8 @@ public final class EntryWriter {
     private EntryWriter() {}
 
     /**
-     * Makes room for a request of known length. The caller must write it at {@link #bodyOffset}.
+     * Allocates the array of an entry for a request of known length. The caller must write the
+     * request at {@link #bodyOffset}.
      *
      * @param field field number of the request in {@code InternalRaftRequest}, lower than the
      *     header's
@@ -57,6 +60,10 @@ public final class EntryWriter {
         return array;
     }
 
+    /**
+     * The offset at which the content of a length-delimited field begins: the size of its tag and
+     * its length.
+     */
     public static int bodyOffset(int field, int bodyLength) {
         return CodedOutputStream.computeTagSize(field)
                 + CodedOutputStream.computeUInt32SizeNoTag(bodyLength);
@@ -97,6 +104,7 @@ public final class EntryWriter {
         return entry;
     }
 
+    /** Builds a whole entry from message objects, with its fields in the order of their numbers. */
     public static byte[] encode(int field, MessageLite request, RequestHeader header) {
         byte[] entry =
                 new byte

@@ -11,15 +11,19 @@ import dev.plinth.server.state.result.RefusedException;
  * Applies a change to an extension's own replicated state, such as the catalog of keyspaces. Alarms
  * and permissions do not restrict it.
  *
- * <p>Its entry asks for the list of alarms, and has the change in one more field. So etcd and
- * earlier releases apply it without any effect. That field is next to the request, and the bytes of
- * a client are always inside the request. So no client can make such an entry.
+ * <p>The log entry for such a change is a request for the list of alarms, with the change in an
+ * extra field. So etcd and earlier releases of Plinth apply it without any effect. The extra field
+ * is outside the request, and the bytes of a client are always inside the request. So no client can
+ * make such an entry.
  */
 public interface ExtensionChange {
-    /** Far from the numbers that etcd uses in {@code InternalRaftRequest}. */
+    /**
+     * The number of the extra field. It is far from the numbers that etcd uses in {@code
+     * InternalRaftRequest}.
+     */
     int FIELD = 0x504c;
 
-    /** Runs on the apply loop, within the entry. */
+    /** Applies the change. The apply loop calls this while it applies the entry. */
     void apply(ByteString content) throws RefusedException;
 
     /** Builds the log entry that carries such a change. */
@@ -33,7 +37,8 @@ public interface ExtensionChange {
                         InternalRaftRequest.ALARM_FIELD_NUMBER,
                         AlarmRequest.getDefaultInstance(),
                         RequestHeader.newBuilder().setID(requestId).build());
-        // Earlier releases take the last field that they find for the request.
+        // The extra field comes first, because earlier releases treat the last field that they find
+        // as the request.
         return added.concat(ByteString.copyFrom(request)).toByteArray();
     }
 }

@@ -17,20 +17,23 @@ import java.io.IOException;
 record GuardedPutBody(long revision) implements ResponseBody.WithMessage {
     @Override
     public int size() {
-        // Five tags, four of them with a number of one byte.
+        // Five tags of one byte, one byte for `succeeded`, and one for each of three lengths.
         return 9 + CodedOutputStream.computeInt64SizeNoTag(revision);
     }
 
     @Override
     public void writeTo(CodedOutputStream out) throws IOException {
         out.writeBool(TxnResponse.SUCCEEDED_FIELD_NUMBER, true);
-        begin(TxnResponse.RESPONSES_FIELD_NUMBER, size() - 4, out);
-        begin(ResponseOp.RESPONSE_PUT_FIELD_NUMBER, size() - 6, out);
-        begin(PutResponse.HEADER_FIELD_NUMBER, size() - 8, out);
+        // Three nested messages follow. Each length leaves out the bytes up to and including
+        // itself.
+        beginMessage(TxnResponse.RESPONSES_FIELD_NUMBER, size() - 4, out);
+        beginMessage(ResponseOp.RESPONSE_PUT_FIELD_NUMBER, size() - 6, out);
+        beginMessage(PutResponse.HEADER_FIELD_NUMBER, size() - 8, out);
         out.writeInt64(ResponseHeader.REVISION_FIELD_NUMBER, revision);
     }
 
-    private static void begin(int field, int length, CodedOutputStream out) throws IOException {
+    private static void beginMessage(int field, int length, CodedOutputStream out)
+            throws IOException {
         out.writeTag(field, WireFormat.WIRETYPE_LENGTH_DELIMITED);
         out.writeUInt32NoTag(length);
     }

@@ -67,6 +67,7 @@ final class KeyIntervals {
         return false;
     }
 
+    /** Whether the key is in one of the intervals. */
     boolean holds(ByteString key) {
         Map.Entry<ByteString, ByteString> near = endByBegin.floorEntry(key);
         return near != null && order.compare(key, near.getValue()) < 0;

@@ -8,7 +8,7 @@ import dev.plinth.server.state.result.RefusedException;
 public final class MvccRefusals {
     private MvccRefusals() {}
 
-    /** The error for clients. */
+    /** Returns the error that a client gets for {@code e}. */
     public static RefusedException refusal(MvccException e) {
         return switch (e.reason()) {
             case COMPACTED -> RefusedException.of(EtcdError.COMPACTED);

@@ -21,8 +21,9 @@ import org.jspecify.annotations.Nullable;
  * Rejects writes that would exceed the quota of a key prefix, which the code calls a namespace.
  * Writes that do not increase the usage are always allowed.
  *
- * <p>Stateless. Used with the write view when applying, and with any view before that. The result
- * depends only on the view and its usage counts, so all members decide the same way.
+ * <p>This class has no state of its own. It checks a write against the write view when its entry is
+ * applied, and may check it against any view before it is proposed. The result depends only on the
+ * view and its usage counts, so all members decide the same way.
  */
 public final class NamespaceCheck {
     private final NamespaceQuotas quotas;
@@ -40,10 +41,10 @@ public final class NamespaceCheck {
             return;
         }
         long before = view.liveKeys().sizeOf(key);
-        require(quotas.excess(key, before, (long) key.length + request.getValue().size()));
+        refuseIfExceeded(quotas.excess(key, before, (long) key.length + request.getValue().size()));
     }
 
-    /** Checks a transaction, on the path that it takes on this view. */
+    /** Checks a transaction, following the branches that its compares choose in this view. */
     public void check(TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
         if (!quotas.isEmpty()) {
@@ -52,19 +53,23 @@ public final class NamespaceCheck {
     }
 
     /**
-     * Checks a transaction as a whole: only the usage at its end matters. We only look at deletions
-     * if the puts do not fit without them.
+     * Checks a transaction as a whole: only the usage at its end matters. Deletions are only
+     * counted if the puts do not fit without them.
      */
     void check(TxnRequest request, ReadView view, TxnPath path) throws RefusedException {
         if (quotas.isEmpty()) {
             return;
         }
         LiveKeys keys = view.liveKeys();
-        if (excess(request, path, keys, false) != null) {
-            require(excess(request, path, keys, true));
+        if (excess(request, path, keys, /* withDeletions= */ false) != null) {
+            refuseIfExceeded(excess(request, path, keys, /* withDeletions= */ true));
         }
     }
 
+    /**
+     * Returns the quota that the transaction would exceed, or null. Rewinds {@code path}
+     * afterwards, so that it can be followed again.
+     */
     private @Nullable QuotaExcess excess(
             TxnRequest request, TxnPath path, LiveKeys keys, boolean withDeletions) {
         PlannedChanges changes = quotas.plan(keys);
@@ -97,7 +102,7 @@ public final class NamespaceCheck {
         }
     }
 
-    private static void require(@Nullable QuotaExcess excess) throws RefusedException {
+    private static void refuseIfExceeded(@Nullable QuotaExcess excess) throws RefusedException {
         if (excess != null) {
             throw RefusedException.of(EtcdError.NAMESPACE_QUOTA_EXCEEDED, text(excess));
         }

@@ -9,10 +9,11 @@ import dev.plinth.server.observability.Gauge;
 import dev.plinth.server.observability.Metrics;
 
 /**
- * Counts operations on keys as etcd's store does. There, a compare is a range too, and so is each
- * look at an existing pair for {@code prev_kv}, {@code ignore_value} or {@code ignore_lease}. A
- * <em>step</em> is what etcd does in one transaction of its store. If it has several operations, it
- * also counts as a transaction, whatever the request was. Any thread.
+ * Counts operations on keys as etcd's store does. There, a compare counts as a range, and so does
+ * each lookup of an existing key-value pair for {@code prev_kv}, {@code ignore_value} or {@code
+ * ignore_lease}. A <em>step</em> is what etcd does in one transaction of its store. A step with
+ * more than one operation also counts as a transaction, whatever the request was. Any thread may
+ * use this class.
  */
 public final class OperationMetrics {
     private final Counter ranges;
@@ -36,7 +37,7 @@ public final class OperationMetrics {
                         "The total size of put kv pairs seen by this member.");
     }
 
-    /** All operations so far. */
+    /** The number of ranges, puts and deletes so far. */
     public long count() {
         return ranges.value() + puts.value() + deletes.value();
     }
@@ -45,6 +46,7 @@ public final class OperationMetrics {
         return ranges.value();
     }
 
+    /** Counts one range. */
     public void range() {
         ranges.increment();
     }
@@ -78,14 +80,17 @@ public final class OperationMetrics {
         endStep(countRanges(path.lookups()) + countBranch(request, path));
     }
 
-    /** Counts a transaction with writes. Its compares and checks are a step before the others. */
+    /**
+     * Counts a transaction with writes. Its compares and checks are one step, and the operations of
+     * its branches are another.
+     */
     void writeTxn(TxnRequest request, TxnPath path) {
         path.rewind();
         endStep(countRanges(path.lookups()));
         endStep(countBranch(request, path));
     }
 
-    /** Counts the compares and checks of a transaction that went no further. */
+    /** Counts the compares and checks of a transaction that these checks have refused. */
     void refusedTxn(TxnPath path) {
         endStep(countRanges(path.lookups()));
     }
@@ -101,6 +106,10 @@ public final class OperationMetrics {
         }
     }
 
+    /**
+     * Counts the operations of the branch that {@code path} takes, and returns their number. The
+     * other {@code count} methods below also return how many operations they have counted.
+     */
     private int countBranch(TxnRequest request, TxnPath path) {
         int operations = 0;
         for (RequestOp op : TxnPath.branch(request, path.take())) {
@@ -124,8 +133,9 @@ public final class OperationMetrics {
     private int countPut(PutRequest request) {
         puts.increment();
         putBytes.add(request.getKey().size() + (long) request.getValue().size());
-        boolean looks = request.getPrevKv() || request.getIgnoreValue() || request.getIgnoreLease();
-        return 1 + countRanges(looks ? 1 : 0);
+        boolean readsOldPair =
+                request.getPrevKv() || request.getIgnoreValue() || request.getIgnoreLease();
+        return 1 + countRanges(readsOldPair ? 1 : 0);
     }
 
     private int countDelete(DeleteRangeRequest request) {

@@ -12,15 +12,18 @@ import java.nio.channels.WritableByteChannel;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The body of a range response, built from the stored pairs' bytes.
+ * The body of a range response, built from the bytes of the stored key-value pairs.
  *
- * <p>A stored value is an encoded {@code mvccpb.KeyValue}. The body consists of a tag, a length and
- * these bytes for each pair, followed by {@code more} and {@code count}. No pair is decoded. Write
- * the body before closing the view of the result. Needs two words of memory in addition to the
- * result.
+ * <p>The database stores each pair as an encoded {@code mvccpb.KeyValue}. The body consists of a
+ * tag, a length and these bytes for each pair, followed by {@code more} and {@code count}. No pair
+ * is decoded. Write the body before closing the view from which the result was read. The body
+ * copies nothing from the result until it is written.
  */
 public final class RangeBody implements DirectBody {
-    /** For shorter pairs, another copy costs less than flushing the encoder. */
+    /**
+     * Pairs of at least this size bypass the encoder and go straight to the channel. For shorter
+     * ones, another copy costs less than flushing the encoder.
+     */
     private static final int DIRECT_BYTES_MIN = 1024;
 
     private final RangeResult result;
@@ -38,9 +41,12 @@ public final class RangeBody implements DirectBody {
         return new RangeBody(result, result.more(), result.count());
     }
 
-    /** Only the pairs: a part of a response, with more to follow. */
+    /**
+     * A part of a response that is not the last one. It has only the pairs, without the fields
+     * {@code more} and {@code count}.
+     */
     public static RangeBody pairs(RangeResult result) {
-        return new RangeBody(result, false, 0);
+        return new RangeBody(result, /* more= */ false, /* count= */ 0);
     }
 
     /** The last part of a response, with the number of keys in the whole interval. */
@@ -53,7 +59,10 @@ public final class RangeBody implements DirectBody {
         return new Tail(more, count);
     }
 
-    /** The size, also if it is larger than a message can be. */
+    /**
+     * The encoded size. Unlike {@link #size}, this also works for a body that is too large for a
+     * message.
+     */
     public long bytes() {
         return bytes;
     }
@@ -70,7 +79,7 @@ public final class RangeBody implements DirectBody {
 
     @Override
     public void writeTo(CodedOutputStream out) throws IOException {
-        writeTo(out, null);
+        writeTo(out, /* direct= */ null);
     }
 
     @Override
@@ -81,9 +90,11 @@ public final class RangeBody implements DirectBody {
     }
 
     /**
-     * Writes some pairs of a result: at least one, then more until {@code bytesMax} is reached.
+     * Writes the first pairs of a result: at least one, then more until {@code bytesMax} is
+     * reached.
      *
-     * @param direct see {@link DirectBody#writeTo(CodedOutputStream, WritableByteChannel)}
+     * @param direct the channel to the same destination as {@code out}, to which long pairs are
+     *     written without a copy in the encoder; null to write everything to {@code out}
      * @return how many pairs were written
      */
     public static int writePairs(
@@ -97,7 +108,7 @@ public final class RangeBody implements DirectBody {
         int written = 0;
         while (written < pairs && bytes < bytesMax) {
             bytes += result.encodedSize(written);
-            writeHead(result, written, out);
+            writeTagAndLength(result, written, out);
             ByteBuffer pair = result.encoded(written++).asByteBuffer();
             if (written < pairs && bytes < bytesMax) {
                 write(pair, out, direct);
@@ -137,7 +148,7 @@ public final class RangeBody implements DirectBody {
         out.writeRawByte(withheld);
     }
 
-    private static void writeHead(RangeResult result, int pair, CodedOutputStream out)
+    private static void writeTagAndLength(RangeResult result, int pair, CodedOutputStream out)
             throws IOException {
         out.writeTag(RangeResponse.KVS_FIELD_NUMBER, WireFormat.WIRETYPE_LENGTH_DELIMITED);
         out.writeUInt32NoTag(result.encodedSize(pair));
@@ -146,16 +157,20 @@ public final class RangeBody implements DirectBody {
     /**
      * Writes a part of the first pair of a result.
      *
-     * @param from how many bytes of it earlier parts have written
-     * @return how many bytes of it are written now; the pair's size after its last part
+     * @param from how many bytes of the pair were written by earlier calls
+     * @return how many bytes of the pair were written in all, including those of earlier calls
      */
     public static int writePart(RangeResult result, int from, int bytesMax, CodedOutputStream out)
             throws IOException {
         if (from == 0) {
-            writeHead(result, 0, out);
+            writeTagAndLength(result, 0, out);
         }
         int part = Math.min(bytesMax, result.encodedSize(0) - from);
-        writeLast(result, result.encoded(0).asSlice(from, part).asByteBuffer(), out, null);
+        writeLast(
+                result,
+                result.encoded(0).asSlice(from, part).asByteBuffer(),
+                out,
+                /* direct= */ null);
         return from + part;
     }
 

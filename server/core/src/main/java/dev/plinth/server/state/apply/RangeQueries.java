@@ -38,9 +38,12 @@ public final class RangeQueries {
     }
 
     /**
-     * The query, changed so that keys without values have their leases if the member shows them.
+     * Changes a keys-only query so that it also returns the leases, if {@code showsLeases} says so.
+     * The key index has no leases, so the query then reads the stored pairs and clears their
+     * values.
      *
-     * @param showsLeases only asked for such a query
+     * @param showsLeases whether this member returns leases for keys-only queries; not called for
+     *     other queries
      */
     public static RangeQuery withLeasesIf(BooleanSupplier showsLeases, RangeQuery query) {
         return query.keys() == KeysOnly.FROM_INDEX && showsLeases.getAsBoolean()
@@ -69,7 +72,10 @@ public final class RangeQueries {
         return query.target() == SortTarget.KEY && query.order() != SortOrder.DESCEND;
     }
 
-    /** The query for some of another one's pairs, from a key on and in key order. */
+    /**
+     * The query for one piece of {@code whole}: at most {@code limit} of its pairs in key order,
+     * beginning at the key {@code from}.
+     */
     static RangeQuery piece(RangeQuery whole, byte[] from, long limit) {
         return new RangeQuery(
                 from,
@@ -83,9 +89,13 @@ public final class RangeQueries {
                 whole.filter());
     }
 
-    /** The first possible key of the next piece. */
+    /**
+     * The first possible key of the next piece: the last key of this piece, followed by a zero
+     * byte.
+     */
     static byte[] keyAfter(RangeResult piece) {
         byte[] last = piece.key(piece.size() - 1);
+        // Throws if the key was read from a damaged page.
         piece.recheck();
         return Arrays.copyOf(last, last.length + 1);
     }

@@ -6,17 +6,20 @@ import dev.plinth.mvcc.RangeResult;
 import dev.plinth.mvcc.ReadView;
 
 /**
- * Measures the number and size of the pairs that a range returns, without holding them, so that
- * memory can be reserved for the response. It can read the range in pieces, each through another
- * view, so it needs little memory and pins no state for long. One thread.
+ * Measures the number and size of the key-value pairs that a range returns, without holding them,
+ * so that memory can be reserved for the response. It can read the range in pieces, each through
+ * another view, so it needs little memory and keeps no view open for long. Not thread-safe.
  */
 public final class RangeSize {
-    /** A piece without values copies its keys, and ends when they exceed this size. */
+    /**
+     * A keys-only query copies its keys to the heap. One piece of it ends when the copies exceed
+     * this size.
+     */
     public static final int PIECE_COPIED_BYTES = 256 << 10;
 
     /**
-     * A whole range may copy this much without charging the memory budget, since few threads read
-     * at a time.
+     * A keys-only query that is not read in pieces may copy this much without charging the memory
+     * budget, since few threads read at a time.
      */
     public static final int UNCHARGED_COPIED_BYTES = 2 << 20;
 
@@ -26,7 +29,10 @@ public final class RangeSize {
     private static final int PIECE_KEYS = 512;
 
     private final RangeQuery query;
+
+    /** The key at which the next piece begins. */
     private byte[] from;
+
     private long pairs;
     private long bytes;
     private int largestPairBytes;
@@ -38,13 +44,14 @@ public final class RangeSize {
         this.from = query.key();
     }
 
+    /** Measures a result that has already been read. */
     public static RangeSize of(RangeQuery query, RangeResult result) {
         RangeSize size = new RangeSize(query);
         size.add(result);
         return size;
     }
 
-    /** Adds the next pairs, and returns whether there may be further ones. */
+    /** Measures the next piece of the range, and returns whether another piece may follow. */
     public boolean addPiece(ReadView view) {
         boolean isLimited = RangeQueries.isInKeyOrder(query) && query.limit() > 0;
         long left = isLimited ? query.limit() - pairs : Long.MAX_VALUE;
@@ -61,6 +68,7 @@ public final class RangeSize {
     private void add(RangeResult result) {
         for (int i = 0; i < result.size(); i++) {
             int encoded = result.encodedSize(i);
+            // In a response, each pair is preceded by a tag of one byte and by its length.
             bytes += 1L + CodedOutputStream.computeUInt32SizeNoTag(encoded) + encoded;
             largestPairBytes = Math.max(largestPairBytes, encoded);
         }
@@ -76,12 +84,15 @@ public final class RangeSize {
         return bytes;
     }
 
-    /** Memory for the pairs as messages. */
+    /** The heap that the pairs need once they are decoded into messages. */
     public long decodedBytes() {
         return bytes + pairs * DECODED_BYTES;
     }
 
-    /** The most that the whole query copies while it holds so many of these keys. */
+    /**
+     * An upper bound for the bytes that the query copies to the heap while it holds {@code keys} of
+     * the measured pairs. Only keys-only queries make copies.
+     */
     public long copiedBytes(long keys) {
         return query.keys() == RangeQuery.KeysOnly.NO
                 ? 0

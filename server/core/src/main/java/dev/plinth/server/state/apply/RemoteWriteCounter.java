@@ -21,7 +21,7 @@ public final class RemoteWriteCounter {
         ownMember = ownRequestId >>> MEMBER_SHIFT;
     }
 
-    /** For the apply loop. */
+    /** Counts a request if another member has proposed it. Only the apply loop may call this. */
     void applied(long requestId, int requestBytes) {
         long own = ownMember;
         if (own != UNKNOWN && requestId >>> MEMBER_SHIFT != own) {

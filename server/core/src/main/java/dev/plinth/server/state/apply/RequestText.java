@@ -28,7 +28,7 @@ import java.util.Locale;
 public final class RequestText {
     private RequestText() {}
 
-    /** Formats a request that went through the log. */
+    /** Formats a request from an entry of the raft log. */
     static String of(long requestId, int field, ByteString body) {
         String header = "header:<ID:" + Long.toUnsignedString(requestId) + " > ";
         try {
@@ -37,7 +37,7 @@ public final class RequestText {
                         case InternalRaftRequest.PUT_FIELD_NUMBER ->
                                 "put:<" + put(PutRequest.parseFrom(body)) + ">";
                         case InternalRaftRequest.TXN_FIELD_NUMBER ->
-                                "txn:<" + txn(nested(body)) + ">";
+                                "txn:<" + txn(parseTxn(body)) + ">";
                         case InternalRaftRequest.LEASE_GRANT_FIELD_NUMBER -> {
                             LeaseGrantRequest grant = LeaseGrantRequest.parseFrom(body);
                             yield String.format(
@@ -68,7 +68,7 @@ public final class RequestText {
         }
     }
 
-    private static TxnRequest nested(ByteString txn) throws InvalidProtocolBufferException {
+    private static TxnRequest parseTxn(ByteString txn) throws InvalidProtocolBufferException {
         CodedInputStream in = txn.newCodedInput();
         in.setRecursionLimit(RequestValidator.NESTED_MESSAGES_MAX);
         return TxnRequest.parser().parseFrom(in);
@@ -96,7 +96,8 @@ public final class RequestText {
             case AuthenticateRequest login -> "name:" + login.getName();
             case AuthUserAddRequest add -> "name:" + add.getName();
             case AuthUserChangePasswordRequest change -> "name:" + change.getName();
-            // A piece of a snapshot, in a JSON document.
+            // A JSON document with a field "data" carries a piece of a snapshot, so only its size
+            // is shown.
             case StringValue document when document.getValue().contains("\"data\"") ->
                     "value_size:" + document.getValue().length();
             case MessageOrBuilder other ->
@@ -121,11 +122,11 @@ public final class RequestText {
 
     private static String txn(TxnRequest txn) {
         StringBuilder text = new StringBuilder();
-        txn(text, txn);
+        appendTxn(text, txn);
         return text.toString();
     }
 
-    private static void txn(StringBuilder text, TxnRequest txn) {
+    private static void appendTxn(StringBuilder text, TxnRequest txn) {
         for (Compare compare : txn.getCompareList()) {
             text.append("compare:<target:")
                     .append(compare.getTarget())
@@ -133,11 +134,12 @@ public final class RequestText {
                     .append(quoted(compare.getKey()))
                     .append(" > ");
         }
-        operations(text, "success", txn.getSuccessList());
-        operations(text, "failure", txn.getFailureList());
+        appendOperations(text, "success", txn.getSuccessList());
+        appendOperations(text, "failure", txn.getFailureList());
     }
 
-    private static void operations(StringBuilder text, String branch, List<RequestOp> operations) {
+    private static void appendOperations(
+            StringBuilder text, String branch, List<RequestOp> operations) {
         for (RequestOp op : operations) {
             text.append(branch).append(":<");
             switch (op.getRequestCase()) {
@@ -145,7 +147,7 @@ public final class RequestText {
                         text.append("request_put:<").append(put(op.getRequestPut())).append("> ");
                 case REQUEST_TXN -> {
                     text.append("request_txn:<");
-                    txn(text, op.getRequestTxn());
+                    appendTxn(text, op.getRequestTxn());
                     text.append("> ");
                 }
                 case REQUEST_RANGE ->

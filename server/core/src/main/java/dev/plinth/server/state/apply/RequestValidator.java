@@ -21,19 +21,19 @@ import org.jspecify.annotations.Nullable;
  * Checks key-value requests without using any state, before anything is proposed or read. It never
  * runs while an entry is applied, so a new rule cannot make the members of a mixed cluster differ.
  *
- * <p><b>Most writes are not decoded, and skip the {@code check} methods</b>; see {@code
- * clients.encoding.FastPathWrite}. So write a rule about the key of a put into {@link
- * #errorOfPutKey}, which both ways use. After any other new rule about a write, the fast path must
- * decline the requests that break it.
+ * <p><b>Most writes take a fast path on which they are not decoded, and skip the {@code check}
+ * methods</b>; see {@code clients.encoding.FastPathWrite}. So add a rule about the key of a put to
+ * {@link #errorOfPutKey}, which both paths use. If you add any other rule about writes, make the
+ * fast path decline the requests that break it.
  *
  * <p>Immutable. Takes time linear in the number of operations, except for {@link #checkOverlap},
  * which sorts keys.
  */
 public final class RequestValidator {
     /**
-     * How deep the messages in a request may be nested. Each level of transactions takes two. An
-     * etcd member with default flags accepts 127 levels, and all members must read them from the
-     * log.
+     * How deep the messages in a request may be nested. Each level of nested transactions takes two
+     * messages. An etcd member with default flags accepts 127 levels of transactions, and all
+     * members must read them from the log.
      */
     public static final int NESTED_MESSAGES_MAX = 1000;
 
@@ -81,12 +81,17 @@ public final class RequestValidator {
         }
     }
 
-    /** The rules about the key of a put, also in a transaction. Returns null if it is valid. */
+    /**
+     * Checks the key of a put, inside or outside a transaction. Returns null if the key is valid.
+     */
     static @Nullable EtcdError errorOfPutKey(byte[] array, int start, int end) {
         return start == end ? EtcdError.KEY_NOT_PROVIDED : null;
     }
 
-    /** Pairs with a certain prefix set the quotas of other prefixes. */
+    /**
+     * Whether the key begins with {@link #QUOTA_SPACE}. The value of such a key sets the quota of a
+     * key prefix.
+     */
     private static boolean isQuotaKey(byte[] array, int start, int end) {
         int prefixEnd = Math.min(end, start + QUOTA_SPACE.length);
         return Arrays.equals(array, start, prefixEnd, QUOTA_SPACE, 0, QUOTA_SPACE.length);
@@ -143,8 +148,8 @@ public final class RequestValidator {
     }
 
     /**
-     * @param allowed how long the transaction's lists may be. A nested transaction may use what the
-     *     lists around it leave of the limit
+     * @param allowed the maximum length of the list of compares and of each branch. For a nested
+     *     transaction, it is reduced by the longest of these lists in the enclosing one
      */
     private int checkOperations(TxnRequest request, int allowed) throws RefusedException {
         int operations =
@@ -173,7 +178,7 @@ public final class RequestValidator {
                 case REQUEST_DELETE_RANGE -> check(op.getRequestDeleteRange());
                 case REQUEST_TXN ->
                         operations += checkOperations(op.getRequestTxn(), nestedAllowed);
-                // etcd gives the same response.
+                // etcd also answers an empty operation with "key not found".
                 case REQUEST_NOT_SET -> throw RefusedException.of(EtcdError.KEY_NOT_FOUND);
             }
         }
@@ -189,9 +194,9 @@ public final class RequestValidator {
     }
 
     /**
-     * Whether a read-only transaction does not need to be linearizable: all its ranges say so.
-     * Without any range, the client has not said so, and wants to know whether the compares hold
-     * now.
+     * Whether a read-only transaction may be served without a linearizable read, because all its
+     * ranges are marked as serializable. A transaction without ranges is linearizable: its client
+     * wants to know whether the compares hold now.
      */
     public static boolean isSerializable(TxnRequest request) {
         return request.getSuccessCount() + request.getFailureCount() > 0

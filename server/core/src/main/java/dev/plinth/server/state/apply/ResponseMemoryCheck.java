@@ -7,9 +7,9 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that there is memory for the pairs in the response to a write, before they are copied.
- * Their memory was reserved before the write was proposed, but other writes may have made them
- * larger since. Only for the apply thread.
+ * Checks that there is memory for the key-value pairs in the response to a write, before they are
+ * copied. Their memory was reserved before the write was proposed, but other writes may have made
+ * them larger since. Only the apply thread may use this class.
  */
 final class ResponseMemoryCheck {
     /**
@@ -31,6 +31,8 @@ final class ResponseMemoryCheck {
 
     /** Reads pairs for the response; null if there is no room for them or for earlier ones. */
     @Nullable RangeResult read(RangeQuery query, ReadView view) {
+        // A keys-only query copies its pairs to the heap, and rangeWithin returns null if they
+        // exceed copiedMax. Then retry with twice the limit, as long as there is memory for it.
         long copiedMax = RangeSize.UNCHARGED_COPIED_BYTES;
         while (!isExceeded) {
             RangeResult result = view.rangeWithin(query, copiedMax);
@@ -43,7 +45,10 @@ final class ResponseMemoryCheck {
         return null;
     }
 
-    /** Returns whether there is room for these pairs too. */
+    /**
+     * Adds the pairs to the size of the current response, and returns whether there is memory for
+     * it.
+     */
     boolean add(RangeResult result) {
         for (int i = 0; i < result.size(); i++) {
             bytes += (long) result.encodedSize(i) + RangeSize.DECODED_BYTES;
@@ -52,7 +57,10 @@ final class ResponseMemoryCheck {
         return !isExceeded;
     }
 
-    /** Ends a response, and returns whether it lacks pairs. */
+    /**
+     * Resets the count for the next response. Returns whether the current one lacks pairs because
+     * there was no memory for them.
+     */
     boolean end() {
         boolean lacksPairs = isExceeded;
         bytes = 0;

@@ -8,19 +8,21 @@ import dev.plinth.mvcc.RangeResult;
 import java.io.IOException;
 import java.lang.foreign.ValueLayout;
 
-/** Decodes stored pairs into messages, for responses that combine several results. */
+/** Decodes stored key-value pairs into messages, for responses that combine several results. */
 final class StoredPairs {
     private StoredPairs() {}
 
     static KeyValue message(RangeResult result, int i) {
-        // The key and the value point into this one copy. The parser would make up to three.
+        // The key and the value point into this one copy. Without aliasing, the parser would make
+        // up to three copies.
         byte[] copy = result.encoded(i).toArray(ValueLayout.JAVA_BYTE);
         CodedInputStream in = UnsafeByteOperations.unsafeWrap(copy).newCodedInput();
         in.enableAliasing(true);
         try {
             return KeyValue.parseFrom(in);
         } catch (IOException e) {
-            // If the page has changed since its check, this names it.
+            // If the database page was damaged after its checksum was verified, this throws an
+            // error that names the page.
             result.recheck();
             throw new IllegalStateException(
                     "stored pair at revision " + result.modRevision(i) + " is damaged", e);
@@ -32,6 +34,7 @@ final class StoredPairs {
         for (int i = 0; i < result.size(); i++) {
             response.addKvs(message(result, i));
         }
+        // Throws if any of the pairs came from a damaged page.
         result.recheck();
         return response.setMore(result.more()).setCount(result.count());
     }

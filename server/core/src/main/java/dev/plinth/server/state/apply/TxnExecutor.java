@@ -38,9 +38,9 @@ import org.jspecify.annotations.Nullable;
  * So nothing is rejected after the first change, and all members decide the same way, including
  * those that do not need the result.
  *
- * <p>Only the member that responds reads the pairs for the response. So a damaged page among them
- * must not change what a write does; see {@link #takeUnread}. Nor must a lack of memory for them;
- * see {@link ResponseMemoryCheck}.
+ * <p>Only the member that responds reads the key-value pairs for the response. So what a write does
+ * must not depend on whether these pairs are on a damaged page, or on whether there is memory for
+ * them; see {@link #takeDamagedPage} and {@link ResponseMemoryCheck}.
  *
  * <p>Writes run on the apply thread, reads on any thread.
  */
@@ -53,9 +53,9 @@ public final class TxnExecutor {
      * The damaged page that kept the last write's response from being read. Only for the apply
      * thread.
      */
-    private DatabaseException.@Nullable Corrupted unread;
+    private DatabaseException.@Nullable Corrupted damagedPage;
 
-    private final ResponseMemoryCheck room;
+    private final ResponseMemoryCheck responseMemory;
     private BooleanSupplier showsLeases = () -> false;
 
     /** Creates an executor whose responses to writes may have any size. */
@@ -67,15 +67,15 @@ public final class TxnExecutor {
             Lessor lessor,
             NamespaceCheck namespaces,
             OperationMetrics metrics,
-            ResponseMemoryCheck room) {
-        this.room = room;
+            ResponseMemoryCheck responseMemory) {
+        this.responseMemory = responseMemory;
         this.lessor = lessor;
         this.namespaces = namespaces;
         this.metrics = metrics;
     }
 
     /**
-     * Sets whether ranges of keys without values tell their leases. That changes only responses.
+     * Sets whether keys-only ranges return the leases of their keys. That changes only responses.
      * Call this before the first request.
      */
     public void showLeasesIf(BooleanSupplier condition) {
@@ -95,8 +95,9 @@ public final class TxnExecutor {
             throws RefusedException {
         checkLease(request);
         try {
-            checkPair(request, view);
+            checkKeyExistsIfNeeded(request, view);
         } catch (RefusedException e) {
+            // The failed lookup of the key counts as a range.
             metrics.range();
             throw e;
         }
@@ -129,25 +130,26 @@ public final class TxnExecutor {
      */
     public ApplyResult.Done write(TxnRequest request, WriteView view, boolean isAwaited)
             throws RefusedException {
-        TxnPath path = checked(request, view, CancellationCheck.NONE);
+        TxnPath path = chooseAndCheckPath(request, view, CancellationCheck.NONE);
         namespaces.check(request, view, path);
         ResponseBody body = ResponseBody.EMPTY;
         if (isAwaited) {
             body = ResponseBody.of(execute(request, view, path).build());
         } else {
-            change(request, view, path);
+            executeWithoutResponse(request, view, path);
         }
         metrics.writeTxn(request, path);
         return new ApplyResult.Done(view.revision(), body);
     }
 
     /** Makes the changes of {@link #execute}, without a response. */
-    private void change(TxnRequest request, WriteView view, TxnPath path) {
+    private void executeWithoutResponse(TxnRequest request, WriteView view, TxnPath path) {
         for (RequestOp op : TxnPath.branch(request, path.take())) {
             switch (op.getRequestCase()) {
-                case REQUEST_PUT -> executePut(op.getRequestPut(), view, false);
-                case REQUEST_DELETE_RANGE -> executeDelete(op.getRequestDeleteRange(), view, false);
-                case REQUEST_TXN -> change(op.getRequestTxn(), view, path);
+                case REQUEST_PUT -> executePut(op.getRequestPut(), view, /* withPairs= */ false);
+                case REQUEST_DELETE_RANGE ->
+                        executeDelete(op.getRequestDeleteRange(), view, /* withPairs= */ false);
+                case REQUEST_TXN -> executeWithoutResponse(op.getRequestTxn(), view, path);
                 case REQUEST_RANGE, REQUEST_NOT_SET -> {}
             }
         }
@@ -168,7 +170,7 @@ public final class TxnExecutor {
     /** Like {@link #read}, but returns the response as a message without a header. */
     public TxnResponse response(TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
-        TxnPath path = checked(request, view, cancellation);
+        TxnPath path = chooseAndCheckPath(request, view, cancellation);
         boolean succeeded = path.take();
         TxnResponse.Builder response = TxnResponse.newBuilder().setSucceeded(succeeded);
         for (RequestOp op : TxnPath.branch(request, succeeded)) {
@@ -181,29 +183,34 @@ public final class TxnExecutor {
     }
 
     /**
-     * The damaged page that has left the result of the last write incomplete; null if there is
-     * none.
+     * Returns and forgets the error of the damaged page that has left the result of the last write
+     * incomplete; null if there is none.
      */
-    DatabaseException.@Nullable Corrupted takeUnread() {
-        DatabaseException.Corrupted taken = unread;
-        unread = null;
+    DatabaseException.@Nullable Corrupted takeDamagedPage() {
+        DatabaseException.Corrupted taken = damagedPage;
+        damagedPage = null;
         return taken;
     }
 
+    /**
+     * Runs a read that only the response needs. If it meets a damaged page, this saves the error
+     * for {@link #takeDamagedPage} and returns null, so that the write goes on.
+     */
     private <T> @Nullable T readForResponse(Supplier<@Nullable T> reading) {
         try {
             return reading.get();
         } catch (DatabaseException.Corrupted e) {
-            unread = e;
+            damagedPage = e;
             return null;
         }
     }
 
     /**
-     * Evaluates the compares, and throws if the transaction is rejected. Its reads count in the
-     * metrics even then, as in etcd.
+     * Evaluates the compares, and returns the branches that they choose. Throws if the transaction
+     * is rejected. Its reads count in the metrics even then, as in etcd.
      */
-    private TxnPath checked(TxnRequest request, ReadView view, CancellationCheck cancellation)
+    private TxnPath chooseAndCheckPath(
+            TxnRequest request, ReadView view, CancellationCheck cancellation)
             throws RefusedException {
         TxnPath path = TxnPath.choose(request, view, cancellation);
         try {
@@ -232,10 +239,11 @@ public final class TxnExecutor {
                 case REQUEST_PUT -> {
                     PutRequest put = op.getRequestPut();
                     checkLease(put);
-                    if (needsPair(put) || put.getPrevKv()) {
+                    if (needsExistingKey(put) || put.getPrevKv()) {
+                        // For the metrics, the lookup of the existing pair counts as a range.
                         path.lookedUp();
                     }
-                    checkPair(put, view);
+                    checkKeyExistsIfNeeded(put, view);
                 }
                 case REQUEST_RANGE -> checkRevision(op.getRequestRange().getRevision(), view);
                 case REQUEST_TXN -> check(op.getRequestTxn(), view, path);
@@ -245,8 +253,9 @@ public final class TxnExecutor {
     }
 
     /**
-     * In a transaction, a negative revision is taken literally. In a separate range request, it
-     * means the current one.
+     * Throws if the revision of a range is in the future or was compacted. In a transaction, only 0
+     * means the current revision, and a negative one is compared like any other. In a separate
+     * range request, a negative one means the current revision too.
      */
     private static void checkRevision(long revision, ReadView view) throws RefusedException {
         if (revision != 0 && revision > view.revision()) {
@@ -263,12 +272,13 @@ public final class TxnExecutor {
         }
     }
 
-    private static boolean needsPair(PutRequest request) {
+    private static boolean needsExistingKey(PutRequest request) {
         return request.getIgnoreValue() || request.getIgnoreLease();
     }
 
-    private static void checkPair(PutRequest request, ReadView view) throws RefusedException {
-        if (needsPair(request)
+    private static void checkKeyExistsIfNeeded(PutRequest request, ReadView view)
+            throws RefusedException {
+        if (needsExistingKey(request)
                 && view.range(RangeQuery.ofKey(request.getKey().toByteArray())).size() == 0) {
             throw RefusedException.of(EtcdError.KEY_NOT_FOUND);
         }
@@ -284,7 +294,7 @@ public final class TxnExecutor {
                 response.addResponses(executeOther(op, view, path));
                 continue;
             }
-            KeyValue previous = executePut(op.getRequestPut(), view, true);
+            KeyValue previous = executePut(op.getRequestPut(), view, /* withPairs= */ true);
             if (previous != null) {
                 response.addResponses(
                         putResponse(PutResponse.newBuilder().setPrevKv(previous), view.revision()));
@@ -309,7 +319,7 @@ public final class TxnExecutor {
             response.setResponseRange(range == null ? RangeResponse.getDefaultInstance() : range);
         } else if (op.hasRequestDeleteRange()) {
             DeleteRangeResponse.Builder delete =
-                    executeDelete(op.getRequestDeleteRange(), view, true);
+                    executeDelete(op.getRequestDeleteRange(), view, /* withPairs= */ true);
             response.setResponseDeleteRange(delete.setHeader(header(view.revision())));
         } else if (op.hasRequestTxn()) {
             TxnResponse.Builder nested = execute(op.getRequestTxn(), view, path);
@@ -324,7 +334,7 @@ public final class TxnExecutor {
     }
 
     private @Nullable RangeResponse executeRange(RangeRequest request, WriteView view) {
-        RangeResult result = room.read(query(request), view);
+        RangeResult result = responseMemory.read(query(request), view);
         return result == null ? null : rangeResponse(result, view);
     }
 
@@ -332,20 +342,20 @@ public final class TxnExecutor {
         return StoredPairs.response(result).setHeader(header(view.revision())).build();
     }
 
-    /** Returns the previous pair, if there is one and the response needs it. */
+    /** Executes a put. Returns the previous pair, if there is one and the response needs it. */
     private @Nullable KeyValue executePut(PutRequest request, WriteView view, boolean withPairs) {
         boolean withPrevious = withPairs && request.getPrevKv();
         KeyValue replaced = null;
         byte[] key = request.getKey().toByteArray();
         long lease = request.getLease();
         byte[] value = null;
-        if (needsPair(request)) {
+        if (needsExistingKey(request)) {
             RangeResult previous = view.range(RangeQuery.ofKey(key));
             if (previous.size() != 0) {
                 value = request.getIgnoreValue() ? previous.value(0) : null;
                 metrics.keptValue(value == null ? 0 : value.length);
                 lease = request.getIgnoreLease() ? previous.lease(0) : lease;
-                if (withPrevious && room.add(previous)) {
+                if (withPrevious && responseMemory.add(previous)) {
                     replaced = StoredPairs.message(previous, 0);
                 }
                 previous.recheck();
@@ -362,7 +372,7 @@ public final class TxnExecutor {
         return replaced;
     }
 
-    /** A value that is still in its log entry. */
+    /** The value of a put request. The store copies it straight from the log entry. */
     private record SentValue(ByteString bytes) implements ValueBytes {
         @Override
         public int length() {
@@ -376,7 +386,7 @@ public final class TxnExecutor {
     }
 
     private List<KeyValue> pairs(WriteView view, RangeQuery query) {
-        RangeResult result = room.read(query, view);
+        RangeResult result = responseMemory.read(query, view);
         return result == null ? List.of() : StoredPairs.response(result).getKvsList();
     }
 
@@ -389,7 +399,14 @@ public final class TxnExecutor {
         if (withPairs && request.getPrevKv()) {
             var _ =
                     readForResponse(() ->
-                            response.addAllPrevKvs(pairs(view, RangeQuery.of(from, end, 0, 0))));
+                            response.addAllPrevKvs(
+                                    pairs(
+                                            view,
+                                            RangeQuery.of(
+                                                    from,
+                                                    end,
+                                                    /* limit= */ 0,
+                                                    /* revision= */ 0))));
         }
         return response.setDeleted(view.deleteRange(from, end));
     }

@@ -20,7 +20,8 @@ import java.util.List;
  * delete with no end is an inverted interval and conflicts with nothing.
  *
  * <p>Takes n log² n time for n operations, however they are nested. This matters because clients
- * choose both. When two branches are combined, we only iterate over the smaller one.
+ * choose the number and the nesting. When two branches are combined, we only iterate over the
+ * smaller one.
  */
 final class TxnOverlap {
     private final Comparator<ByteString> order;
@@ -41,7 +42,8 @@ final class TxnOverlap {
 
     /** Checks a single branch. Returns everything that it writes, including nested transactions. */
     private WrittenKeys collect(List<RequestOp> branch) throws RefusedException {
-        // In this order, each put is compared with everything that it can conflict with.
+        // Deletes come first, then nested transactions, then puts. In this order, each put is
+        // compared with everything that it can conflict with.
         WrittenKeys written = new WrittenKeys(order);
         for (RequestOp op : branch) {
             if (op.hasRequestDeleteRange()) {
@@ -61,6 +63,10 @@ final class TxnOverlap {
         return written;
     }
 
+    /**
+     * Checks the puts of a nested transaction against {@code around}, and returns the writes of
+     * both. Do not use {@code around} afterwards.
+     */
     private WrittenKeys withNested(WrittenKeys around, TxnRequest nested) throws RefusedException {
         WrittenKeys success = collect(nested.getSuccessList());
         WrittenKeys failure = collect(nested.getFailureList());

@@ -9,8 +9,8 @@ import java.util.List;
 
 /**
  * The branches that a transaction takes, including nested transactions. All compares use the state
- * before the transaction. Callers walk through the transaction depth first, as many times as they
- * need. One thread.
+ * before the transaction. Callers walk through the transaction depth first, call {@link #take} once
+ * for each transaction that they enter, and {@link #rewind} to walk again. Not thread-safe.
  */
 final class TxnPath {
     private final List<Boolean> branches = new ArrayList<>();
@@ -19,6 +19,7 @@ final class TxnPath {
 
     private TxnPath() {}
 
+    /** Evaluates the compares of the transaction, and of the nested ones in the chosen branches. */
     static TxnPath choose(TxnRequest request, ReadView view, CancellationCheck cancellation) {
         TxnPath path = new TxnPath();
         path.add(request, view, cancellation);
@@ -26,7 +27,7 @@ final class TxnPath {
     }
 
     private void add(TxnRequest request, ReadView view, CancellationCheck cancellation) {
-        boolean succeeded = compare(request, view, cancellation);
+        boolean succeeded = allComparesHold(request, view, cancellation);
         branches.add(succeeded);
         for (RequestOp op : branch(request, succeeded)) {
             if (op.hasRequestTxn()) {
@@ -35,7 +36,8 @@ final class TxnPath {
         }
     }
 
-    private boolean compare(TxnRequest request, ReadView view, CancellationCheck cancellation) {
+    private boolean allComparesHold(
+            TxnRequest request, ReadView view, CancellationCheck cancellation) {
         for (Compare compare : request.getCompareList()) {
             lookups++;
             if (!Comparison.holds(compare, view, cancellation)) {
@@ -45,6 +47,7 @@ final class TxnPath {
         return true;
     }
 
+    /** Counts a read of the store that a check of this transaction has made, for the metrics. */
     void lookedUp() {
         lookups++;
     }
@@ -54,7 +57,10 @@ final class TxnPath {
         return lookups;
     }
 
-    /** Whether the next transaction on the walk takes its success branch. */
+    /**
+     * Advances to the next transaction on the walk, and returns whether it takes its success
+     * branch.
+     */
     boolean take() {
         return branches.get(next++);
     }

@@ -13,14 +13,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Protects the keys, users and roles in etcd's V2 store. We do not keep that store, so our next
- * snapshot would destroy them. A member therefore stops where it meets them, unless {@code
- * --v2-deprecation} says that they may go. Used by the start, and then by the apply loop.
+ * snapshot would destroy them. A member therefore stops when it finds such data, unless {@code
+ * --v2-deprecation} allows dropping it. The code that starts the member uses this class first, and
+ * then the apply loop.
  */
 public final class V2Data {
     private static final Set<String> DROPPING =
             Set.of("write-only-drop-data", "write-only-skip-check");
 
-    /** The store's own directories, which may be there without any content. */
+    /**
+     * The directories that a V2 store may have even without any data: /1 for keys, and /2 for users
+     * and roles.
+     */
     private static final Set<String> DIRECTORIES = Set.of("/", "/1", "/2", "/2/users", "/2/roles");
 
     /**
@@ -40,7 +44,7 @@ public final class V2Data {
         this.log = log;
     }
 
-    /** Whether this value of {@code --v2-deprecation} gives up the V2 store. */
+    /** Whether this value of {@code --v2-deprecation} allows dropping the data of the V2 store. */
     public static boolean mayDrop(String deprecation) {
         return DROPPING.contains(deprecation);
     }
@@ -95,7 +99,7 @@ public final class V2Data {
         }
     }
 
-    /** The path of some data in the JSON of a V2 store; null if there is none. */
+    /** The path of the first key, user or role in the JSON of a V2 store; null if there is none. */
     public static @Nullable String firstPath(byte[] store) {
         try (JsonReader in =
                 new JsonReader(new InputStreamReader(new ByteArrayInputStream(store), UTF_8))) {
@@ -106,6 +110,10 @@ public final class V2Data {
         }
     }
 
+    /**
+     * Searches the node at {@code path}, which {@code in} is about to read. Consumes the node if it
+     * has no data.
+     */
     private static @Nullable String firstPath(JsonReader in, String path) throws IOException {
         if (NOT_DATA.contains(path)) {
             in.skipValue();
@@ -131,7 +139,10 @@ public final class V2Data {
         return null;
     }
 
-    /** Opens an object and moves to a field of it. Returns false if that is not an object too. */
+    /**
+     * Opens a JSON object and advances to the value of {@code field}. Returns false if the field is
+     * missing or its value is not an object.
+     */
     private static boolean enter(JsonReader in, String field) throws IOException {
         in.beginObject();
         while (in.hasNext()) {

@@ -15,8 +15,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A log entry in the format of etcd's old V2 API. Members up to version 3.5 use it to publish two
- * things. Both are {@code PUT} requests:
+ * A log entry in the format of etcd's old V2 API. Members up to version 3.5 use it to publish their
+ * attributes and the cluster version. Both are {@code PUT} requests:
  *
  * <table>
  * <tr><th>path</th><th>value</th></tr>
@@ -25,9 +25,9 @@ import org.jspecify.annotations.Nullable;
  * <tr><td>{@code /0/version}</td><td>{@code 3.5.0}</td></tr>
  * </table>
  *
- * <p>With {@code --enable-v2}, they also write the requests of V2 clients, a read for each health
- * probe ({@code QGET}), and the time for keys that expire ({@code SYNC}). Our V2 store is always
- * empty, so only a request that creates a key would change it.
+ * <p>With {@code --enable-v2}, those members also write the requests of V2 clients, a read for each
+ * health probe ({@code QGET}), and the time for keys that expire ({@code SYNC}). Our V2 store is
+ * always empty, so only a request that creates a key would change it.
  */
 sealed interface V2Request {
     /** A member has published its attributes. */
@@ -44,7 +44,8 @@ sealed interface V2Request {
     record Creation(String path) implements V2Request {}
 
     /**
-     * Reads an entry into the reader. Returns null if it is not a V2 request.
+     * Returns the V2 request in a log entry, or null if the entry has another kind of request. In
+     * that case, {@code entry} has read the entry, and the caller can get the request from it.
      *
      * @throws IllegalStateException if no version of etcd could have written it
      */
@@ -72,6 +73,7 @@ sealed interface V2Request {
                     case 2 -> method = in.readString();
                     case 3 -> path = in.readString();
                     case 4 -> value = in.readString();
+                    // PrevValue, PrevIndex and PrevExist: conditions on the existing key.
                     case 6 -> compares |= !in.readBytes().isEmpty();
                     case 7 -> compares |= in.readUInt64() != 0;
                     case 8 -> mustExist = in.readBool();
@@ -81,6 +83,7 @@ sealed interface V2Request {
         } catch (IOException e) {
             throw new IllegalStateException("log entry is not a request of any known version", e);
         }
+        // A PUT that needs an existing key fails in an empty store, so it has no effect.
         boolean needsKey = mustExist == null ? compares : mustExist;
         return switch (method) {
             case "QGET", "GET", "SYNC", "DELETE" -> new WithoutEffect();

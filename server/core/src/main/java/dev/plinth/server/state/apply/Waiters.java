@@ -8,7 +8,10 @@ import dev.plinth.server.state.result.ApplyResult;
 public interface Waiters {
     boolean isWaiting(long requestId);
 
-    /** Whether a request still waits, and has the memory for a response of this size. */
+    /**
+     * Whether a request still waits, and has the memory for a response of this size. The default,
+     * for implementations without a memory budget, is always true.
+     */
     default boolean mayReturn(long requestId, long bytes) {
         return true;
     }
@@ -17,7 +20,8 @@ public interface Waiters {
     void complete(long requestId, ApplyResult result);
 
     /**
-     * Like {@link #complete}, but the result may be held until {@link #release}.
+     * Like {@link #complete}, but the result may be held until {@link #release}, so that several
+     * results are delivered together. The default holds nothing.
      *
      * @param startNanos when applying the entry began
      */

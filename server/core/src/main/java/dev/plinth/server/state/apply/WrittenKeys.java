@@ -26,8 +26,9 @@ final class WrittenKeys {
     }
 
     /**
-     * Whether the other branch puts a key that this one puts or deletes. Its deletes do not matter,
-     * because a put may come before a nested delete.
+     * Whether the other branch puts a key that this one puts or deletes. The other branch's deletes
+     * are not checked, because a nested transaction may delete a key that an earlier nested
+     * transaction has put.
      */
     boolean clashesWithPutsOf(WrittenKeys other) {
         return haveCommonKey(puts, other.puts) || deletes.holdAnyOf(other.puts);

@@ -38,7 +38,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 
-/** Executes the auth requests in the log. Only for the apply thread. */
+/**
+ * Executes the log entries that manage users, roles and authentication. Only the apply thread may
+ * use this class.
+ */
 public final class AuthApplier {
     private static final Comparator<ByteString> ORDER =
             ByteString.unsignedLexicographicalComparator();
@@ -57,9 +60,9 @@ public final class AuthApplier {
     /**
      * Uses the given store.
      *
-     * @param isRootRightShown how to describe the root role in responses: with permission for
-     *     everything, like etcd since 3.6, or with the permissions granted to it, like 3.5. This
-     *     does not affect any state
+     * @param isRootRightShown true if responses describe the root role as having permission for
+     *     everything, like etcd since 3.6; false if they show the permissions granted to it, like
+     *     3.5. This does not affect any state
      */
     public AuthApplier(AuthStore store, BooleanSupplier isRootRightShown) {
         this.store = store;
@@ -217,12 +220,13 @@ public final class AuthApplier {
     }
 
     /**
-     * The hash to store. A client may send a hash itself, in any format, and all members must make
-     * the same decision about it. Members before 3.5 sent the password, which each member hashes.
+     * Returns the password hash to store. A client may send a hash itself, in any format, and all
+     * members must make the same decision about it. Members before 3.5 put the plain password into
+     * the entry, and each member hashes it.
      */
     private ByteString hash(String password, String hashedPassword) throws RefusedException {
         if (!password.isEmpty() && hashedPassword.isEmpty()) {
-            return hash("", store.passwords().hash(password));
+            return hash(/* password= */ "", store.passwords().hash(password));
         }
         byte[] hash = GoBase64.decode(hashedPassword);
         if (hash == null) {
@@ -231,7 +235,8 @@ public final class AuthApplier {
         return ByteString.copyFrom(hash);
     }
 
-    private User user(String name) throws RefusedException {
+    /** Returns the user, or refuses the request if there is none. */
+    private User existingUser(String name) throws RefusedException {
         User user = store.state().users.get(name);
         if (user == null) {
             throw RefusedException.of(EtcdError.USER_NOT_FOUND);
@@ -239,7 +244,8 @@ public final class AuthApplier {
         return user;
     }
 
-    private Role role(String name) throws RefusedException {
+    /** Returns the role, or refuses the request if there is none. */
+    private Role existingRole(String name) throws RefusedException {
         Role role = store.state().roles.get(name);
         if (role == null) {
             throw RefusedException.of(EtcdError.ROLE_NOT_FOUND);
@@ -251,26 +257,27 @@ public final class AuthApplier {
         if (store.isEnabled() && name.equals(AuthState.ROOT)) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_MANAGEMENT);
         }
-        user(name);
+        existingUser(name);
+        // Null deletes the user.
         store.putUser(name, null);
         store.tokens().forgetUser(name);
     }
 
     /**
-     * Any user may ask for their own data. etcd only compares names, so if a caller without a name
-     * asks for an empty name, the response is that this user does not exist.
+     * Any user may ask for their own data. Like etcd, this only compares the names. So an anonymous
+     * caller who asks for the empty name passes the check, and gets "user not found".
      */
     private AuthUserGetResponse getUser(String name, Caller caller) throws RefusedException {
         if (!caller.user().equals(name)) {
             store.checkAdmin(caller);
         }
         return AuthUserGetResponse.newBuilder()
-                .addAllRoles(readable(user(name).getRolesList()))
+                .addAllRoles(readable(existingUser(name).getRolesList()))
                 .build();
     }
 
     private void changePassword(AuthUserChangePasswordRequest request) throws RefusedException {
-        User user = user(request.getName());
+        User user = existingUser(request.getName());
         User.Builder changed = user.toBuilder();
         if (user.getOptions().getNoPassword()) {
             changed.clearPassword();
@@ -282,9 +289,10 @@ public final class AuthApplier {
     }
 
     private void grantRole(AuthUserGrantRoleRequest request) throws RefusedException {
-        User user = user(request.getUser());
+        User user = existingUser(request.getUser());
+        // The root role can be granted without having been created.
         if (!request.getRole().equals(AuthState.ROOT)) {
-            role(request.getRole());
+            existingRole(request.getRole());
         }
         if (user.getRolesList().contains(request.getRole())) {
             return;
@@ -302,7 +310,7 @@ public final class AuthApplier {
         if (store.isEnabled() && isRoot) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_MANAGEMENT);
         }
-        User user = user(request.getName());
+        User user = existingUser(request.getName());
         if (!user.getRolesList().contains(request.getRole())) {
             throw RefusedException.of(EtcdError.ROLE_NOT_GRANTED);
         }
@@ -330,7 +338,7 @@ public final class AuthApplier {
         if (store.isEnabled() && name.equals(AuthState.ROOT)) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_MANAGEMENT);
         }
-        role(name);
+        existingRole(name);
         store.removeRole(name, user -> without(user, name));
     }
 
@@ -340,7 +348,7 @@ public final class AuthApplier {
         if (!own) {
             store.checkAdmin(caller);
         }
-        Role role = role(name);
+        Role role = existingRole(name);
         AuthRoleGetResponse.Builder response = AuthRoleGetResponse.newBuilder();
         if (name.equals(AuthState.ROOT) && isRootRightShown.getAsBoolean()) {
             Permission everything =
@@ -366,7 +374,7 @@ public final class AuthApplier {
         if (granted.getKey().isEmpty() || inverted) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_MANAGEMENT);
         }
-        Role role = role(request.getName());
+        Role role = existingRole(request.getName());
         List<Permission> permissions = new ArrayList<>(role.getKeyPermissionList());
         // Like etcd, this only replaces the first of several permissions that begin with the key.
         int at = firstNotBelow(permissions, granted.getKey());
@@ -383,6 +391,8 @@ public final class AuthApplier {
             permissions.set(at, stored);
         } else {
             permissions.add(stored);
+            // Permissions with the same key must end up in the same order as in etcd, whose sort is
+            // not stable.
             GoSort.sort(permissions, (a, b) -> ORDER.compare(a.getKey(), b.getKey()));
         }
         store.putRole(
@@ -399,7 +409,7 @@ public final class AuthApplier {
     }
 
     private void revokePermission(AuthRoleRevokePermissionRequest request) throws RefusedException {
-        Role role = role(request.getRole());
+        Role role = existingRole(request.getRole());
         List<Permission> kept =
                 role.getKeyPermissionList().stream()
                         .filter(permission ->

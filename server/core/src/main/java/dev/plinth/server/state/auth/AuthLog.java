@@ -18,11 +18,16 @@ import dev.plinth.api.etcdserverpb.InternalRaftRequest;
 import dev.plinth.server.observability.Log;
 import java.util.List;
 
-/** Logs changes of users, roles and permissions in etcd's words, which audits search for. */
+/**
+ * Logs changes of users, roles and permissions with the same messages as etcd, because auditors
+ * search logs for them.
+ */
 final class AuthLog {
     private AuthLog() {}
 
-    /** Call this after a request was applied without an error. */
+    /**
+     * Logs what a request has changed. Call this after the request was applied without an error.
+     */
     static void applied(int field, ByteString request, AuthState before, AuthState after, Log log)
             throws InvalidProtocolBufferException {
         if (before.enabled != after.enabled) {

@@ -21,19 +21,20 @@ import java.util.List;
 
 /**
  * Encodes and decodes the names of users and roles, which need not be valid UTF-8. etcd 3.5 and 3.6
- * accept any bytes as the name of a user or role and write them to the log, so a member beside them
- * must store the same bytes.
+ * accept any bytes as the name of a user or role and write them to the log, so a Plinth member in
+ * the same cluster must store the same bytes.
  *
- * <p>As a {@code String}, such a name has a single low surrogate, U+DC80 to U+DCFF, for each byte
- * that is not part of a character. No valid text contains these, so different names stay different.
+ * <p>As a {@code String}, such a name has an <em>escape</em> for each byte that is not part of a
+ * character: a lone low surrogate from U+DC80 to U+DCFF. No valid text contains these, so different
+ * names stay different.
  */
 public final class AuthNames {
-    /** Names are keys in the database. */
+    /** Names are stored as keys in the database, so they have the same limit. */
     private static final int NAME_BYTES_MAX = Bucket.KEY_BYTES_MAX;
 
     private static final char REPLACEMENT = '\uFFFD';
 
-    /** Added to a byte from 0x80 to 0xFF. */
+    /** The escape for a byte from 0x80 to 0xFF is this number plus the byte. */
     private static final int ESCAPE = 0xDC00;
 
     private static final int ESCAPE_MIN = ESCAPE + 0x80;
@@ -51,6 +52,7 @@ public final class AuthNames {
         }
     }
 
+    /** Decodes a name from UTF-8, with an escape for each invalid byte. */
     public static String decode(byte[] array, int offset, int length) {
         String text = new String(array, offset, length, UTF_8);
         return text.indexOf(REPLACEMENT) < 0
@@ -73,6 +75,7 @@ public final class AuthNames {
         return out.flip().toString();
     }
 
+    /** Returns the original bytes of a name: the reverse of {@link #decode}. */
     static byte[] encode(String name) {
         if (isText(name)) {
             return name.getBytes(UTF_8);
@@ -94,7 +97,10 @@ public final class AuthNames {
         return ByteString.copyFrom(encode(name));
     }
 
-    /** The name for people and for messages, which may only contain UTF-8. */
+    /**
+     * The name with its invalid bytes replaced by U+FFFD, for people and for protobuf strings,
+     * which must be valid UTF-8.
+     */
     public static String readable(String name) {
         return isText(name) ? name : new String(encode(name), UTF_8);
     }
@@ -116,7 +122,8 @@ public final class AuthNames {
         if (user.getRolesList().stream().allMatch(AuthNames::isText)) {
             return user.toByteArray();
         }
-        // A string field would replace the bytes that are not UTF-8.
+        // A string field would replace the bytes that are not UTF-8. So write the roles as raw
+        // bytes, in an unknown field with the same number.
         UnknownFieldSet.Field.Builder roles = UnknownFieldSet.Field.newBuilder();
         user.getRolesList().forEach(role -> roles.addLengthDelimited(bytes(role)));
         return user.toBuilder()
@@ -144,6 +151,10 @@ public final class AuthNames {
         }
     }
 
+    /**
+     * Parses a message that protobuf has rejected. It decodes the strings and nested messages
+     * itself, and leaves the other fields to protobuf.
+     */
     private static Message parseEscaping(Message.Builder message, ByteString data)
             throws InvalidProtocolBufferException {
         UnknownFieldSet fields = UnknownFieldSet.parseFrom(data);

@@ -18,15 +18,24 @@ public final class AuthSize {
      * The heap for one permission of one user. Each user has its own tree of the permissions of all
      * its roles.
      */
-    private static final long RIGHT_BYTES = 288;
+    private static final long USER_PERMISSION_BYTES = 288;
 
-    private static final long ITEM_BYTES = 512;
+    /** The heap for one user or role, apart from its content. */
+    private static final long USER_OR_ROLE_BYTES = 512;
+
+    /** The heap for one permission of a role, or for one role of a user. */
     private static final long PART_BYTES = 128;
 
-    /** The heap per byte of a name, which is in the message and once more in the key of a map. */
+    /**
+     * The heap per byte of a name: one byte in the message, and up to two in the String that is the
+     * key of a map.
+     */
     private static final long COPIES = 3;
 
-    /** Fields that we do not know are kept, each as objects of its own. */
+    /**
+     * The heap per byte of unknown protobuf fields, which are kept with several objects for each
+     * field.
+     */
     private static final long UNKNOWN_FACTOR = 64;
 
     /**
@@ -44,27 +53,27 @@ public final class AuthSize {
 
     /** Adds a stored role. Throws an {@link IllegalStateException} if it is damaged. */
     public void addRole(byte[] key, byte[] value) {
-        add(AuthNames.decode(key, 0, key.length), AuthStore.role(value));
+        add(AuthNames.decode(key, 0, key.length), AuthStore.parseRole(value));
     }
 
     /** Adds a stored user. Throws an {@link IllegalStateException} if it is damaged. */
     public void addUser(byte[] value) {
-        add(AuthStore.user(value));
+        add(AuthStore.parseUser(value));
     }
 
     private void add(String name, Role role) {
         permissionCounts.put(name, role.getKeyPermissionCount());
-        bytes += ITEM_BYTES + COPIES * role.getName().size();
+        bytes += USER_OR_ROLE_BYTES + COPIES * role.getName().size();
         for (Permission permission : role.getKeyPermissionList()) {
             bytes += PART_BYTES + permission.getSerializedSize();
         }
     }
 
     private void add(User user) {
-        bytes += ITEM_BYTES + COPIES * user.getSerializedSize();
+        bytes += USER_OR_ROLE_BYTES + COPIES * user.getSerializedSize();
         bytes += UNKNOWN_FACTOR * user.getOptions().getUnknownFields().getSerializedSize();
         for (String role : user.getRolesList()) {
-            bytes += PART_BYTES + RIGHT_BYTES * permissionCounts.getOrDefault(role, 0);
+            bytes += PART_BYTES + USER_PERMISSION_BYTES * permissionCounts.getOrDefault(role, 0);
         }
     }
 
@@ -78,29 +87,32 @@ public final class AuthSize {
     /**
      * Estimates how much heap an auth request may add.
      *
-     * @param underWay how many earlier changes are not applied yet
+     * @param underWay how many earlier auth requests are not applied yet. Each of them may add a
+     *     user or a permission to the role in this request
      */
     static long growth(AuthState state, MessageLite request, int underWay) {
-        long own = COPIES * request.getSerializedSize();
+        long requestHeapBytes = COPIES * request.getSerializedSize();
         return switch (request) {
             case AuthUserAddRequest add ->
-                    ITEM_BYTES
-                            + own
+                    USER_OR_ROLE_BYTES
+                            + requestHeapBytes
                             + UNKNOWN_FACTOR
                                     * add.getOptions().getUnknownFields().getSerializedSize();
-            case AuthRoleAddRequest _ -> ITEM_BYTES + own;
+            case AuthRoleAddRequest _ -> USER_OR_ROLE_BYTES + requestHeapBytes;
             case AuthUserChangePasswordRequest change ->
-                    change.getHashedPassword().length() <= HASH_CHARS ? 0 : own;
+                    change.getHashedPassword().length() <= HASH_CHARS ? 0 : requestHeapBytes;
             case AuthUserGrantRoleRequest grant -> {
                 Role role = state.roles.getOrDefault(grant.getRole(), Role.getDefaultInstance());
-                yield PART_BYTES + own + RIGHT_BYTES * (role.getKeyPermissionCount() + underWay);
+                yield PART_BYTES
+                        + requestHeapBytes
+                        + USER_PERMISSION_BYTES * (role.getKeyPermissionCount() + underWay);
             }
             case AuthRoleGrantPermissionRequest grant -> {
                 long holders =
                         state.users.values().stream()
                                 .filter(user -> user.getRolesList().contains(grant.getName()))
                                 .count();
-                yield PART_BYTES + own + RIGHT_BYTES * (holders + underWay);
+                yield PART_BYTES + requestHeapBytes + USER_PERMISSION_BYTES * (holders + underWay);
             }
             default -> 0;
         };

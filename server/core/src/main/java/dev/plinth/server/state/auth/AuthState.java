@@ -36,7 +36,7 @@ final class AuthState {
     final SortedMap<String, Role> roles;
     private final Map<String, Rights> rights = new HashMap<>();
 
-    /** The estimated heap of this state; negative until it is first computed. */
+    /** The estimated heap size of this state; negative until it is first computed. */
     private volatile long heapBytes = -1;
 
     AuthState(
@@ -48,7 +48,7 @@ final class AuthState {
         this.revision = revision;
         this.users = new TreeMap<>(users);
         this.roles = new TreeMap<>(roles);
-        users.forEach((name, user) -> rights.put(name, merge(user)));
+        users.forEach((name, user) -> rights.put(name, rightsOf(user)));
     }
 
     private static int compareNames(String a, String b) {
@@ -66,7 +66,7 @@ final class AuthState {
         return Integer.compare(a.length(), b.length());
     }
 
-    private Rights merge(User user) {
+    private Rights rightsOf(User user) {
         List<KeyRanges.Range> read = new ArrayList<>();
         List<KeyRanges.Range> write = new ArrayList<>();
         for (String name : user.getRolesList()) {
@@ -104,6 +104,10 @@ final class AuthState {
         return found != null && found.getRolesList().contains(ROOT);
     }
 
+    /**
+     * Throws unless the caller may write the interval, or read it if {@code write} is false. The
+     * auth revision 0 marks a caller without credentials.
+     */
     void checkKeys(Caller caller, ByteString key, ByteString rangeEnd, boolean write)
             throws RefusedException {
         if (!enabled) {
@@ -131,12 +135,14 @@ final class AuthState {
                 : ranges.covers(KeyRanges.Range.of(key, rangeEnd));
     }
 
+    /** Throws if authentication is on and the caller has no credentials. */
     void checkUser(Caller caller) throws RefusedException {
         if (enabled && caller.authRevision() == 0) {
             throw RefusedException.of(EtcdError.USER_NAME_EMPTY);
         }
     }
 
+    /** Throws if authentication is on and the caller does not have the root role. */
     void checkAdmin(Caller caller) throws RefusedException {
         if (!enabled) {
             return;

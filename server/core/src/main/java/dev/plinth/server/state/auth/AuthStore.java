@@ -41,14 +41,19 @@ public final class AuthStore {
     private Backend backend;
     private volatile AuthState state;
 
-    /** Reads a database. If it has no auth revision, writes the first one, outside of any entry. */
+    /**
+     * Loads the users and roles from a database. If it has no auth revision yet, this writes
+     * revision 1, without a log entry.
+     */
     public AuthStore(Backend backend, Tokens tokens, Passwords passwords) {
         this.backend = backend;
         this.tokens = tokens;
         this.passwords = passwords;
         this.state = read(backend);
         if (state.revision == 0) {
-            state = new AuthState(false, 1, state.users, state.roles);
+            state =
+                    new AuthState(
+                            /* enabled= */ false, /* revision= */ 1, state.users, state.roles);
             backend.beginMaintenance();
             putRevision(1);
             backend.endMaintenance();
@@ -69,10 +74,10 @@ public final class AuthStore {
         TreeMap<String, Role> roles = new TreeMap<>(AuthState.NAMES);
         backend.forEach(
                 SchemaBucket.AUTH_USERS,
-                (key, value) -> users.put(AuthNames.decode(key, 0, key.length), user(value)));
+                (key, value) -> users.put(AuthNames.decode(key, 0, key.length), parseUser(value)));
         backend.forEach(
                 SchemaBucket.AUTH_ROLES,
-                (key, value) -> roles.put(AuthNames.decode(key, 0, key.length), role(value)));
+                (key, value) -> roles.put(AuthNames.decode(key, 0, key.length), parseRole(value)));
         return new AuthState(
                 enabled != null && enabled.length == 1 && enabled[0] == 1,
                 revision == null || revision.length != Long.BYTES
@@ -82,7 +87,7 @@ public final class AuthStore {
                 roles);
     }
 
-    static User user(byte[] value) {
+    static User parseUser(byte[] value) {
         try {
             return AuthNames.parse(User.getDefaultInstance(), ByteString.copyFrom(value));
         } catch (InvalidProtocolBufferException e) {
@@ -90,7 +95,7 @@ public final class AuthStore {
         }
     }
 
-    static Role role(byte[] value) {
+    static Role parseRole(byte[] value) {
         try {
             return Role.parseFrom(value);
         } catch (InvalidProtocolBufferException e) {
@@ -112,7 +117,7 @@ public final class AuthStore {
     }
 
     /**
-     * What a request may add to {@link #heapBytes}.
+     * Estimates how much a request may add to {@link #heapBytes}.
      *
      * @param underWay changes that are not applied yet. Each may add a user or a permission to a
      *     role that this request concerns
@@ -133,18 +138,18 @@ public final class AuthStore {
     /** Throws unless the caller may read the interval. */
     public void checkRead(Caller caller, ByteString key, ByteString rangeEnd)
             throws RefusedException {
-        state.checkKeys(caller, key, rangeEnd, false);
+        state.checkKeys(caller, key, rangeEnd, /* write= */ false);
     }
 
     /** Throws unless the caller may write the interval. */
     public void checkWrite(Caller caller, ByteString key, ByteString rangeEnd)
             throws RefusedException {
-        state.checkKeys(caller, key, rangeEnd, true);
+        state.checkKeys(caller, key, rangeEnd, /* write= */ true);
     }
 
     /**
-     * Throws if authentication is on and the caller has no credentials. A certificate may name a
-     * user that does not exist.
+     * Throws if authentication is on and the caller has no credentials. It does not check that the
+     * user exists, and a client certificate may name one that does not.
      */
     public void checkUser(Caller caller) throws RefusedException {
         state.checkUser(caller);
@@ -171,8 +176,8 @@ public final class AuthStore {
     }
 
     /**
-     * Throws if permissions have changed since the caller was identified, because the data may have
-     * been read in the meantime.
+     * Throws if users or permissions have changed since the caller was identified. Call this after
+     * a read, because the caller may have lost its permission before the data was read.
      */
     public void checkUnchanged(Caller caller) throws RefusedException {
         if (caller.authRevision() != 0 && caller.authRevision() != state.revision) {
@@ -181,7 +186,7 @@ public final class AuthStore {
     }
 
     /**
-     * The user who currently belongs to a token. The log must already be applied up to the token's
+     * Returns the user whom a token identifies. The log must already be applied up to the token's
      * index.
      */
     public Caller caller(String token) throws RefusedException {
@@ -194,7 +199,7 @@ public final class AuthStore {
     }
 
     /**
-     * Checks a password. Slow.
+     * Checks a password. This is slow, because it runs bcrypt.
      *
      * @return the auth revision at which the password was correct
      */
@@ -216,7 +221,7 @@ public final class AuthStore {
         return now.revision;
     }
 
-    /** Creates and checks tokens. */
+    /** The object that creates and checks tokens. */
     public Tokens tokens() {
         return tokens;
     }
@@ -230,11 +235,11 @@ public final class AuthStore {
         state = new AuthState(enabled, state.revision, state.users, state.roles);
         if (!enabled) {
             tokens.forgetAll();
-            countChange();
+            incrementRevision();
         }
     }
 
-    private void countChange() {
+    private void incrementRevision() {
         long revision = state.revision + 1;
         putRevision(revision);
         state = new AuthState(state.enabled, revision, state.users, state.roles);
@@ -247,6 +252,7 @@ public final class AuthStore {
                 ByteBuffer.allocate(Long.BYTES).putLong(revision).array());
     }
 
+    /** Stores a user, or deletes it if {@code user} is null. Increments the auth revision. */
     void putUser(String name, @Nullable User user) {
         TreeMap<String, User> users = new TreeMap<>(state.users);
         if (user == null) {
@@ -257,15 +263,16 @@ public final class AuthStore {
             backend.put(SchemaBucket.AUTH_USERS, AuthNames.encode(name), AuthNames.encode(user));
         }
         state = new AuthState(state.enabled, state.revision, users, state.roles);
-        countChange();
+        incrementRevision();
     }
 
+    /** Stores a role, and increments the auth revision. */
     void putRole(String name, Role role) {
         TreeMap<String, Role> roles = new TreeMap<>(state.roles);
         roles.put(name, role);
         backend.put(SchemaBucket.AUTH_ROLES, AuthNames.encode(name), role.toByteArray());
         state = new AuthState(state.enabled, state.revision, state.users, roles);
-        countChange();
+        incrementRevision();
     }
 
     /** Deletes a role, including from all users, as a single change. */
@@ -285,6 +292,6 @@ public final class AuthStore {
             }
         });
         state = new AuthState(state.enabled, state.revision, users, roles);
-        countChange();
+        incrementRevision();
     }
 }

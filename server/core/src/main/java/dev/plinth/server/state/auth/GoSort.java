@@ -19,16 +19,23 @@ import java.util.List;
  */
 final class GoSort<T> {
     private static final int INSERTION_MAX = 12;
+
+    /** From this size of a range on, the pivot is a median of three elements. */
     private static final int MEDIAN_MIN = 8;
+
+    /** From this size of a range on, the pivot is a median of three medians. */
     private static final int NINTHER_MIN = 50;
+
     private static final int REPAIRS_MAX = 5;
+
+    /** {@link #partialInsertionSort} moves no elements in a range that is shorter than this. */
     private static final int REPAIR_MIN = 50;
 
     /**
      * If choosing the pivot took this many swaps, all comparisons were in reverse, so the elements
      * are in descending order.
      */
-    private static final int SWAPS_OF_FALLING = 12;
+    private static final int SWAPS_IF_DESCENDING = 12;
 
     private final List<T> list;
     private final Comparator<? super T> order;
@@ -41,10 +48,10 @@ final class GoSort<T> {
 
     /** Sorts a list with random access in place. */
     static <T> void sort(List<T> list, Comparator<? super T> order) {
-        new GoSort<T>(list, order).quicksort(0, list.size(), bitCount(list.size()));
+        new GoSort<T>(list, order).quicksort(0, list.size(), bitLength(list.size()));
     }
 
-    private static int bitCount(int number) {
+    private static int bitLength(int number) {
         return Integer.SIZE - Integer.numberOfLeadingZeros(number);
     }
 
@@ -75,13 +82,13 @@ final class GoSort<T> {
                 badSplitsLeft--;
             }
             int pivot = choosePivot(from, to);
-            boolean rises = pivotSwaps == 0;
-            if (pivotSwaps == SWAPS_OF_FALLING) {
+            boolean looksAscending = pivotSwaps == 0;
+            if (pivotSwaps == SWAPS_IF_DESCENDING) {
                 Collections.reverse(list.subList(from, to));
                 pivot = to - 1 - (pivot - from);
-                rises = true;
+                looksAscending = true;
             }
-            if (wasBalanced && wasPartitioned && rises && isSortedByFewRepairs(from, to)) {
+            if (wasBalanced && wasPartitioned && looksAscending && partialInsertionSort(from, to)) {
                 return;
             }
             if (from > 0 && !less(from - 1, pivot)) {
@@ -144,10 +151,13 @@ final class GoSort<T> {
         }
     }
 
-    /** Swaps three elements around the middle with others, chosen by the size of the range. */
+    /**
+     * Swaps three elements around the middle with pseudo-random others. The xorshift generator is
+     * seeded with the size of the range, so the result is deterministic.
+     */
     private void breakPatterns(int from, int to) {
         int size = to - from;
-        int mask = (1 << bitCount(size)) - 1;
+        int mask = (1 << bitLength(size)) - 1;
         int middle = from + size / 4 * 2;
         long drawn = size;
         for (int i = middle - 1; i <= middle + 1; i++) {
@@ -196,8 +206,11 @@ final class GoSort<T> {
         return middle;
     }
 
-    /** Returns whether the range is sorted after swapping at most a few neighbours. */
-    private boolean isSortedByFewRepairs(int from, int to) {
+    /**
+     * Moves up to {@link #REPAIRS_MAX} pairs of neighbours that are out of order to their places,
+     * and returns whether that has sorted the range.
+     */
+    private boolean partialInsertionSort(int from, int to) {
         int i = from + 1;
         for (int repairs = 0; repairs < REPAIRS_MAX; repairs++) {
             while (i < to && !less(i, i - 1)) {
@@ -211,8 +224,8 @@ final class GoSort<T> {
             }
             swap(i, i - 1);
             if (i - from >= 2) {
-                // The limit is Go's. No element is less than those before the range, so this ends
-                // there.
+                // As in Go, the bound is 1 and not `from`. The loop still stays in the range,
+                // because no element is less than those before the range.
                 for (int j = i - 1; j >= 1 && less(j, j - 1); j--) {
                     swap(j, j - 1);
                 }

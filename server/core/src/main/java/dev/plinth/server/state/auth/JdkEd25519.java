@@ -13,8 +13,8 @@ import java.security.PublicKey;
 import java.security.Signature;
 
 /**
- * Lets Nimbus, the library for JSON web tokens, use the JDK's Ed25519. Its own classes for that
- * need Google's Tink.
+ * Lets Nimbus, the library for JSON web tokens, use the JDK's Ed25519. Nimbus' own classes for
+ * Ed25519 need Google's Tink library.
  */
 final class JdkEd25519 extends EdDSAProvider implements JWSSigner, JWSVerifier {
     private final Key key;

@@ -32,11 +32,15 @@ import org.jspecify.annotations.Nullable;
  */
 record JwtKeys(JWSAlgorithm method, @Nullable JWSSigner signer, JWSVerifier verifier) {
     private static final String MISSING = "auth: missing key data";
+
+    /** Arbitrary data that is signed and verified, to find out whether two keys belong together. */
     private static final byte[] PROBE = {'p', 'l', 'i', 'n', 't', 'h'};
+
     private static final int HMAC_BLOCK_BYTES_MIN = 64;
 
     /**
-     * Reads the keys for a method. One of the files may be missing.
+     * Reads the keys for a method. The arguments are the contents of the key files, of which one
+     * may be null.
      *
      * @throws JwtException if there is no key, or it does not match the method
      */
@@ -79,7 +83,7 @@ record JwtKeys(JWSAlgorithm method, @Nullable JWSSigner signer, JWSVerifier veri
             if (verifying == null) {
                 throw new JwtException(MISSING);
             }
-            return new JwtKeys(method, null, verifier(method, verifying));
+            return new JwtKeys(method, /* signer= */ null, verifier(method, verifying));
         }
         JWSSigner signer =
                 switch (signing) {
@@ -90,7 +94,7 @@ record JwtKeys(JWSAlgorithm method, @Nullable JWSSigner signer, JWSVerifier veri
                 };
         JWSVerifier verifier =
                 verifier(method, verifying == null ? PublicKeys.of(signing) : verifying);
-        if (verifying != null && !match(new JWSHeader(method), signer, verifier)) {
+        if (verifying != null && !isKeyPair(new JWSHeader(method), signer, verifier)) {
             throw new JwtException("auth: public and private keys don't match");
         }
         return new JwtKeys(method, signer, verifier);
@@ -112,7 +116,7 @@ record JwtKeys(JWSAlgorithm method, @Nullable JWSSigner signer, JWSVerifier veri
         return verifier;
     }
 
-    private static boolean match(JWSHeader header, JWSSigner signer, JWSVerifier verifier) {
+    private static boolean isKeyPair(JWSHeader header, JWSSigner signer, JWSVerifier verifier) {
         try {
             return verifier.verify(header, PROBE, signer.sign(header, PROBE));
         } catch (JOSEException _) {

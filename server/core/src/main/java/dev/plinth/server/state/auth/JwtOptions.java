@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The options in {@code --auth-token jwt,…}: {@code sign-method} (required), {@code pub-key} and
- * {@code priv-key} (files), {@code ttl} (5 minutes by default). Every start parses them, so this
- * class must not load Nimbus, the JWT library.
+ * {@code priv-key} (files), {@code ttl} (5 minutes by default). Every start of a member parses
+ * them, even with another type of token, so parsing must not load Nimbus, the JWT library.
  */
 public record JwtOptions(Map<String, String> values) {
     private static final String INVALID = "auth: invalid auth options";
@@ -51,6 +51,7 @@ public record JwtOptions(Map<String, String> values) {
     public static JwtOptions parse(String value) throws JwtException {
         Map<String, String> values = new HashMap<>();
         String[] options = value.split(",", -1);
+        // options[0] is the empty text before the first comma.
         for (int i = 1; i < options.length; i++) {
             String[] pair = options[i].split("=", -1);
             if (pair.length != 2 || values.put(pair[0], pair[1]) != null) {
@@ -60,7 +61,7 @@ public record JwtOptions(Map<String, String> values) {
         return new JwtOptions(Map.copyOf(values));
     }
 
-    /** Unknown options, which deserve a warning. */
+    /** The names of the unknown options. The caller should warn about them. */
     public Set<String> unknown() {
         Set<String> unknown = new TreeSet<>(values.keySet());
         unknown.removeAll(KNOWN);
@@ -68,7 +69,8 @@ public record JwtOptions(Map<String, String> values) {
     }
 
     /**
-     * Creates the tokens for these options.
+     * Reads the key files, and creates the object that signs and verifies tokens with these
+     * options.
      *
      * @throws JwtException if a key is missing or does not match
      */
@@ -81,7 +83,7 @@ public record JwtOptions(Map<String, String> values) {
         long ttlMillis =
                 ttl.isEmpty() ? TTL_DEFAULT_MILLIS : durations.nanos(ttl) / NANOS_PER_MILLI;
         JwtKeys keys = JwtKeys.read(method, file(PUBLIC_KEY, files), file(PRIVATE_KEY, files));
-        return new JwtTokens(keys, ttlMillis, clock, null);
+        return new JwtTokens(keys, ttlMillis, clock, /* keyspace= */ null);
     }
 
     private byte @Nullable [] file(String option, KeyFile files) throws JwtException {

@@ -30,11 +30,16 @@ import org.jspecify.annotations.Nullable;
  * signature takes a millisecond of CPU time and the other members do not need it. Each call
  * verifies its token's signature.
  *
- * <p>All keyspaces sign with the member's key, so their tokens name the keyspace. They also have
- * the user in another claim, because etcd and older releases ignore claims that they do not know.
+ * <p>All keyspaces (further stores on the same members) sign with the member's key, so their tokens
+ * name the keyspace. They also put the user in the claim {@code keyspace-username} instead of
+ * {@code username}. Otherwise etcd and older releases, which ignore claims that they do not know,
+ * would accept such a token for the main store.
  */
 public final class JwtTokens implements Tokens {
-    /** Nimbus skips other characters when it decodes base64. */
+    /**
+     * The form of a token: three parts in base64url. It is checked here because Nimbus, the JWT
+     * library, skips invalid characters when it decodes base64.
+     */
     private static final Pattern COMPACT = Pattern.compile("[\\w-]+\\.[\\w-]+\\.[\\w-]+");
 
     private static final String USER = "username";
@@ -66,11 +71,13 @@ public final class JwtTokens implements Tokens {
         return "";
     }
 
+    /** Empty, because applying the entry creates no token. {@link #complete} does. */
     @Override
     public String assign(String prefix, String user, long index) {
         return "";
     }
 
+    /** Creates and signs a token. */
     @Override
     public String complete(String assigned, String user, long authRevision)
             throws RefusedException {
@@ -95,7 +102,7 @@ public final class JwtTokens implements Tokens {
         }
     }
 
-    /** Sorts the fields, like etcd. */
+    /** Encodes fields as JSON in base64url, sorted by name like in etcd. */
     private static Base64URL encoded(Map<String, ?> fields) {
         return Base64URL.encode(JSONObjectUtils.toJSONString(new TreeMap<>(fields)));
     }
@@ -133,13 +140,13 @@ public final class JwtTokens implements Tokens {
         Instant now = Instant.ofEpochMilli(clock.wallMillis());
         String user = claims.getStringClaim(keyspace == null ? USER : KEYSPACE_USER);
         Long revision = claims.getLongClaim(REVISION);
-        boolean isTooOld =
+        boolean isExpired =
                 claims.getExpirationTime() != null
                         && !claims.getExpirationTime().toInstant().isAfter(now);
-        boolean isTooYoung =
+        boolean isNotYetValid =
                 claims.getNotBeforeTime() != null
                         && claims.getNotBeforeTime().toInstant().isAfter(now);
-        return user == null || revision == null || isTooOld || isTooYoung
+        return user == null || revision == null || isExpired || isNotYetValid
                 ? null
                 : new Caller(user, revision);
     }

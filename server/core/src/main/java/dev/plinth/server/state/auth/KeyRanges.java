@@ -7,17 +7,20 @@ import java.util.List;
 /**
  * The key intervals that a user may read or write, from all their permissions.
  *
- * <p>Every member must give the same response to every question, even about an interval that ends
- * before it begins. Such an interval contains no keys, but it may be in a transaction with puts,
- * which one member would then execute and another reject. In these cases, etcd's response depends
- * on which nodes the search in its interval tree visits. So we use the same tree: a red-black tree
- * sorted by the start of the intervals, filled in the order of the permissions, in which each node
- * stores the highest end below it.
+ * <p>Every member must get the same result for every permission check, even for an interval that
+ * ends before it begins. Such an interval contains no keys, but it may be in a transaction with
+ * puts, which one member would then execute and another reject. In these cases, etcd's result
+ * depends on which nodes the search in its interval tree visits. So we use the same tree: a
+ * red-black tree sorted by the start of the intervals, filled in the order of the permissions, in
+ * which each node stores the highest end below it.
  *
  * <p>Immutable after creation. A check takes O(log n) time, plus the overlapping intervals.
  */
 final class KeyRanges {
-    /** An interval from {@code begin} (inclusive) to {@code end} (exclusive). */
+    /**
+     * An interval from {@code begin} (inclusive) to {@code end} (exclusive). An empty {@code end}
+     * means that it has no end.
+     */
     record Range(ByteString begin, ByteString end) {
         /** The interval in a request or permission. */
         static Range of(ByteString key, ByteString rangeEnd) {
@@ -44,7 +47,10 @@ final class KeyRanges {
         Node right;
         boolean isRed;
 
-        /** A node without a parent. The leaf has no leaf of its own, so it refers to itself. */
+        /**
+         * Creates a node whose links point to itself. They stay so only in the sentinel {@code
+         * leaf}; {@code insert} sets those of all other nodes.
+         */
         Node(Range range) {
             this.range = range;
             this.largestEnd = range.end();
@@ -54,22 +60,28 @@ final class KeyRanges {
         }
     }
 
-    /** Takes the place of missing nodes: children, and the root's parent. */
+    /** The sentinel that takes the place of missing nodes: children, and the root's parent. */
     private final Node leaf = new Node(new Range(ByteString.EMPTY, ByteString.EMPTY));
 
     private Node root = leaf;
 
     private KeyRanges() {}
 
-    /** Combines intervals. As explained above, their order matters. */
+    /**
+     * Builds the tree. The order of the intervals matters, because it determines the shape of the
+     * tree.
+     */
     static KeyRanges of(List<Range> ranges) {
         KeyRanges tree = new KeyRanges();
         ranges.forEach(tree::insert);
-        tree.noteLargestEnds(tree.root);
+        tree.computeLargestEnds(tree.root);
         return tree;
     }
 
-    /** The empty key means the end of the key space, both as an end and as a start. */
+    /**
+     * Compares two keys. The empty key sorts after all others, whether it is the begin or the end
+     * of an interval.
+     */
     private static int compare(ByteString a, ByteString b) {
         if (a.isEmpty() || b.isEmpty()) {
             return Boolean.compare(a.isEmpty(), b.isEmpty());
@@ -99,7 +111,10 @@ final class KeyRanges {
         return cover.holds(wanted);
     }
 
-    /** The union of all intervals that overlap the given one, starting with the lowest. */
+    /**
+     * The union of the intervals that overlap the wanted one. They must be added in the order of
+     * their begins.
+     */
     private static final class Cover {
         private ByteString begin = ByteString.EMPTY;
         private ByteString end = ByteString.EMPTY;
@@ -126,6 +141,10 @@ final class KeyRanges {
         }
     }
 
+    /**
+     * Adds to {@code cover} the intervals in the subtree {@code at} that overlap {@code wanted}, in
+     * order.
+     */
     private void collect(Node at, Range wanted, Cover cover) {
         if (at == leaf || cover.hasGap) {
             return;
@@ -222,12 +241,12 @@ final class KeyRanges {
         }
     }
 
-    private void noteLargestEnds(Node at) {
+    private void computeLargestEnds(Node at) {
         if (at == leaf) {
             return;
         }
         for (Node child : List.of(at.left, at.right)) {
-            noteLargestEnds(child);
+            computeLargestEnds(child);
             if (child != leaf && compare(child.largestEnd, at.largestEnd) > 0) {
                 at.largestEnd = child.largestEnd;
             }

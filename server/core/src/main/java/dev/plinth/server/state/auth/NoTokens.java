@@ -3,7 +3,10 @@ package dev.plinth.server.state.auth;
 import dev.plinth.server.error.EtcdError;
 import dev.plinth.server.state.result.RefusedException;
 
-/** No tokens at all: only certificates identify users. */
+/**
+ * The token type that creates and accepts no tokens, so that only client certificates identify
+ * users.
+ */
 public record NoTokens() implements Tokens {
     @Override
     public String prefix() {
@@ -20,7 +23,7 @@ public record NoTokens() implements Tokens {
         return "";
     }
 
-    /** -1 means that the text is not a token. */
+    /** Always -1, which means that the text is not a token. */
     @Override
     public long index(String token) {
         return -1;

@@ -11,7 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
-/** Reads a password from a file. No message contains the file's content. */
+/** Reads a password from a file. Error messages never contain the file's content. */
 public final class PasswordFile {
     private static final int FILE_BYTES_MAX = 4096;
 

@@ -12,8 +12,8 @@ import java.util.concurrent.Executor;
 /**
  * Hashes and checks passwords. This is slow on purpose, so call it on a thread that may be busy for
  * a while. Hash a password before its request goes into the log: if members hashed it when applying
- * the entry, each would choose a different salt. This only still happens with entries from members
- * older than 3.5.
+ * the entry, each would choose a different salt. Only entries from members older than 3.5 are still
+ * hashed when they are applied.
  */
 public final class Passwords {
     static final int PASSWORD_BYTES_MAX = 72;
@@ -37,13 +37,13 @@ public final class Passwords {
      * @param threads a few platform threads for this work; rejects tasks if too many are waiting
      */
     public Passwords(long cost, SecureRandom random, Executor threads) {
-        this(cost, COST_MAX, random, threads);
+        this(cost, /* checkedCostMax= */ COST_MAX, random, threads);
     }
 
     /**
-     * Creates an instance for a keyspace, whose threads other keyspaces need too. Clients can store
-     * hashes of any cost, and nothing interrupts a check. So no password matches a hash that costs
-     * far more than usual.
+     * Creates an instance for a keyspace, which shares its threads with other keyspaces. Clients
+     * can store hashes of any cost, and nothing interrupts a check. So a hash whose cost exceeds
+     * both {@code cost} and {@link #SHARED_COST_MAX} is not checked, and matches no password.
      */
     public static Passwords onSharedThreads(long cost, SecureRandom random, Executor threads) {
         return new Passwords(cost, SHARED_COST_MAX, random, threads);

@@ -17,8 +17,9 @@ import java.security.spec.RSAPublicKeySpec;
 import java.util.Arrays;
 
 /**
- * Finds the public key for a private key. For curves, the JDK has no method for this. But its key
- * generators create the same pair again if their random source returns the private key's secret.
+ * Finds the public key for a private key. For elliptic curves, the JDK has no method for this. But
+ * its key generators create the same pair again if their random source returns the private key's
+ * secret.
  */
 final class PublicKeys {
     private PublicKeys() {}
@@ -42,7 +43,8 @@ final class PublicKeys {
         KeyPairGenerator generator = KeyPairGenerator.getInstance(key.getAlgorithm());
         generator.initialize(curve, new GivenBytes(secret));
         KeyPair pair = generator.generateKeyPair();
-        // No standard says how a generator turns random bytes into this number.
+        // No standard says how a generator turns random bytes into the secret number S, so check
+        // that it has made the same key.
         if (key instanceof ECPrivateKey ec
                 && !ec.getS().equals(((ECPrivateKey) pair.getPrivate()).getS())) {
             throw new InvalidKeySpecException("the key generator made another key");
@@ -58,6 +60,10 @@ final class PublicKeys {
         return bytes;
     }
 
+    /**
+     * A "random" source that always returns the given bytes, cut or padded with zeros to the
+     * requested length.
+     */
     private static final class GivenBytes extends SecureRandom {
         private static final long serialVersionUID = 1L;
         private final byte[] bytes;

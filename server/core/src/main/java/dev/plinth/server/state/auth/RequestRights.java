@@ -21,7 +21,7 @@ import java.util.Set;
  * <p>A transaction needs the permissions for all its compares and for the operations of both
  * branches, taken or not. To attach a key to a lease or to use the lease, the caller needs write
  * permission for all keys that are already attached, because they are deleted with the lease. Any
- * thread.
+ * thread may use this class.
  */
 public final class RequestRights {
     private final AuthStore auth;
@@ -45,7 +45,10 @@ public final class RequestRights {
         }
     }
 
-    /** Throws unless the caller may put the key with this lease, and read it if it must. */
+    /**
+     * Throws unless the caller may put the key with this lease. If {@code isRead}, the request also
+     * reads the key, so the caller must be allowed to read it too.
+     */
     public void checkPut(byte[] key, long lease, boolean isRead, Caller caller)
             throws RefusedException {
         if (auth.isEnabled()) {
@@ -96,6 +99,7 @@ public final class RequestRights {
                 case REQUEST_RANGE -> check(op.getRequestRange(), caller);
                 case REQUEST_PUT -> {
                     PutRequest put = op.getRequestPut();
+                    // With the lease 0, checkPut skips the check of the lease.
                     long lease = checkedLeases.add(put.getLease()) ? put.getLease() : 0;
                     checkPut(put.getKey(), lease, put.getPrevKv(), caller);
                 }
@@ -107,25 +111,26 @@ public final class RequestRights {
     }
 
     /**
-     * Throws unless the caller may write all keys of the lease. Anyone may use a lease without keys
-     * here, like when etcd applies an entry; the API requires a user before that.
+     * Throws unless the caller may write all keys of the lease. A lease without keys passes for any
+     * caller, as it does when etcd applies an entry. The API layer has required a user before that.
      *
-     * <p>The lessor remembers who passed. Otherwise, each put to a lease with many keys would check
-     * all of them on the apply loop.
+     * <p>The lessor remembers which caller has passed the check for which keys. Otherwise, each put
+     * to a lease with many keys would check all of them on the apply loop.
      */
     public void checkLease(long leaseId, Caller caller) throws RefusedException {
         if (!auth.isEnabled() || auth.isRoot(caller)) {
             return;
         }
-        // Permissions do not change within a revision. An external issuer's token may name a later
-        // one.
+        // A remembered check is only valid at the current auth revision, within which permissions
+        // do not change. An external issuer's token may name a later revision. Such a caller is
+        // looked up as NOBODY, for whom nothing is remembered, so all keys are checked.
         boolean isCurrent = caller.authRevision() == auth.revision();
-        KeysToCheck open = lessor.keysToCheck(leaseId, isCurrent ? caller : Caller.NOBODY);
-        for (byte[] key : open.keys()) {
+        KeysToCheck unchecked = lessor.keysToCheck(leaseId, isCurrent ? caller : Caller.NOBODY);
+        for (byte[] key : unchecked.keys()) {
             auth.checkWrite(caller, UnsafeByteOperations.unsafeWrap(key), ByteString.EMPTY);
         }
         if (isCurrent) {
-            lessor.passed(caller, open);
+            lessor.passed(caller, unchecked);
         }
     }
 

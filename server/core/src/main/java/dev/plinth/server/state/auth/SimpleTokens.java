@@ -10,12 +10,15 @@ import java.util.random.RandomGenerator;
 /**
  * etcd's token type {@code simple}: tokens that identify a user as long as they are in use. They
  * consist of sixteen letters, a dot, and the log index at which they were created. Every member
- * creates the same tokens from the log, but each one expires them based on its own usage. Any
- * thread.
+ * creates the same tokens from the log, but each one expires them based on their use at that
+ * member. Any thread may use this class.
  */
 public final class SimpleTokens implements Tokens {
     private static final int LETTERS = 16;
+
+    /** The estimated heap for one remembered token. */
     private static final long TOKEN_BYTES = 160;
+
     private static final String ALPHABET = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
     private record Entry(String user, long expiresNanos) {}
@@ -23,7 +26,7 @@ public final class SimpleTokens implements Tokens {
     private final long ttlNanos;
     private final Clock clock;
     private final RandomGenerator random;
-    private final Map<String, Entry> users = new ConcurrentHashMap<>();
+    private final Map<String, Entry> entriesByToken = new ConcurrentHashMap<>();
 
     /**
      * @param random must be unpredictable
@@ -45,8 +48,8 @@ public final class SimpleTokens implements Tokens {
     }
 
     /**
-     * The index of the login's entry. That is one more than the number after the dot, which is the
-     * index before the login. -1 if the text does not have this format.
+     * The log index of the entry that has created the token. That is one more than the number after
+     * the dot, which is the index before that entry. -1 if the text does not have this format.
      */
     @Override
     public long index(String token) {
@@ -66,7 +69,7 @@ public final class SimpleTokens implements Tokens {
     public String assign(String prefix, String user, long index) {
         String token = prefix + "." + Long.toUnsignedString(index);
         // The name is interned, because each login brings its own copy, which may be long.
-        users.put(token, new Entry(user.intern(), clock.monotonicNanos() + ttlNanos));
+        entriesByToken.put(token, new Entry(user.intern(), clock.monotonicNanos() + ttlNanos));
         return token;
     }
 
@@ -82,32 +85,32 @@ public final class SimpleTokens implements Tokens {
     @Override
     public Caller caller(String token, long authRevision) throws RefusedException {
         long now = clock.monotonicNanos();
-        Entry entry = users.get(token);
+        Entry entry = entriesByToken.get(token);
         if (entry == null || entry.expiresNanos() - now <= 0) {
             throw RefusedException.of(EtcdError.INVALID_AUTH_TOKEN);
         }
-        users.replace(token, entry, new Entry(entry.user(), now + ttlNanos));
+        entriesByToken.replace(token, entry, new Entry(entry.user(), now + ttlNanos));
         return new Caller(entry.user(), authRevision);
     }
 
     @Override
     public void forgetUser(String user) {
-        users.values().removeIf(entry -> entry.user().equals(user));
+        entriesByToken.values().removeIf(entry -> entry.user().equals(user));
     }
 
     @Override
     public void forgetAll() {
-        users.clear();
+        entriesByToken.clear();
     }
 
     @Override
     public long heapBytes() {
-        return TOKEN_BYTES * users.size();
+        return TOKEN_BYTES * entriesByToken.size();
     }
 
     @Override
     public void sweep() {
         long now = clock.monotonicNanos();
-        users.values().removeIf(entry -> entry.expiresNanos() - now <= 0);
+        entriesByToken.values().removeIf(entry -> entry.expiresNanos() - now <= 0);
     }
 }

@@ -2,7 +2,13 @@ package dev.plinth.server.state.auth;
 
 import dev.plinth.server.state.result.RefusedException;
 
-/** Creates tokens for users, and finds the user for a token. Any thread. */
+/**
+ * Creates tokens for users, and finds the user for a token. Any thread may use it.
+ *
+ * <p>A login takes three steps. The member that receives it puts a {@link #prefix} into the log
+ * entry. Every member calls {@link #assign} when it applies the entry. The first member then calls
+ * {@link #complete} for its response.
+ */
 public sealed interface Tokens permits SimpleTokens, JwtTokens, NoTokens {
     /**
      * The start of a new token. It goes through the log, so that all members create the same token.
@@ -31,7 +37,11 @@ public sealed interface Tokens permits SimpleTokens, JwtTokens, NoTokens {
      */
     long index(String token);
 
-    /** The user of a token. */
+    /**
+     * Returns the user of a token, or refuses an invalid token.
+     *
+     * @param authRevision the current revision of the auth store, for tokens that contain none
+     */
     Caller caller(String token, long authRevision) throws RefusedException;
 
     /** Call this when a user was deleted or has a new password. */
@@ -43,7 +53,10 @@ public sealed interface Tokens permits SimpleTokens, JwtTokens, NoTokens {
     /** Removes expired tokens. Call this periodically. */
     void sweep();
 
-    /** Estimates the heap for the tokens that the member remembers. */
+    /**
+     * Estimates the heap for the tokens that the member remembers. The default is for types of
+     * tokens that are not stored.
+     */
     default long heapBytes() {
         return 0;
     }

@@ -6,7 +6,10 @@ import dev.plinth.server.observability.Metrics;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Exports the cluster version: 1 for the current version, 0 for earlier ones. */
+/**
+ * Exports the cluster version as a gauge with the version as its label. The value is 1 for the
+ * current version, and 0 for those that the cluster had before.
+ */
 public final class ClusterVersionMetric {
     private final Membership membership;
     private final Labeled<Gauge> versions;
@@ -22,22 +25,22 @@ public final class ClusterVersionMetric {
                         "cluster_version");
     }
 
-    /** Updates the metric if the version has changed. Only for the apply loop. */
+    /** Updates the metric if the version has changed. Only the apply loop may call this. */
     public void follow() {
         String now = membership.view().version();
         if (Objects.equals(now, shown)) {
             return;
         }
         if (shown != null) {
-            versions.with(minor(shown)).set(0);
+            versions.with(majorMinor(shown)).set(0);
         }
         if (now != null) {
-            versions.with(minor(now)).set(1);
+            versions.with(majorMinor(now)).set(1);
         }
         shown = now;
     }
 
-    private static String minor(String version) {
+    private static String majorMinor(String version) {
         return version.substring(0, version.lastIndexOf('.'));
     }
 }

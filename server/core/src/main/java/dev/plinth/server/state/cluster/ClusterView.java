@@ -26,7 +26,11 @@ public record ClusterView(
         @Nullable String downgradeTarget) {
 
     static final ClusterView EMPTY =
-            new ClusterView(Collections.emptyNavigableMap(), Set.of(), null, null);
+            new ClusterView(
+                    Collections.emptyNavigableMap(),
+                    Set.of(),
+                    /* version= */ null,
+                    /* downgradeTarget= */ null);
 
     /** All members by ascending id. */
     public List<ClusterMember> list() {
@@ -48,29 +52,31 @@ public record ClusterView(
     }
 
     ClusterView withMember(ClusterMember member) {
-        NavigableMap<Long, ClusterMember> changed = copy();
+        NavigableMap<Long, ClusterMember> changed = copyOfMembers();
         changed.put(member.id(), member);
         return new ClusterView(
                 Collections.unmodifiableNavigableMap(changed), removed, version, downgradeTarget);
     }
 
+    /** Returns a view without this member, in which its id counts as removed. */
     ClusterView withoutMember(long id) {
-        NavigableMap<Long, ClusterMember> changed = copy();
+        NavigableMap<Long, ClusterMember> changed = copyOfMembers();
         changed.remove(id);
-        Set<Long> gone = new TreeSet<>(removed);
-        gone.add(id);
+        Set<Long> newRemoved = new TreeSet<>(removed);
+        newRemoved.add(id);
         return new ClusterView(
                 Collections.unmodifiableNavigableMap(changed),
-                Collections.unmodifiableSet(gone),
+                Collections.unmodifiableSet(newRemoved),
                 version,
                 downgradeTarget);
     }
 
+    /** Returns a view in which this id counts as removed. The members stay as they are. */
     ClusterView withRemoved(long id) {
-        Set<Long> gone = new TreeSet<>(removed);
-        gone.add(id);
+        Set<Long> newRemoved = new TreeSet<>(removed);
+        newRemoved.add(id);
         return new ClusterView(
-                members, Collections.unmodifiableSet(gone), version, downgradeTarget);
+                members, Collections.unmodifiableSet(newRemoved), version, downgradeTarget);
     }
 
     /**
@@ -78,10 +84,10 @@ public record ClusterView(
      * its connections while the others still need its vote.
      */
     public ClusterView withoutRemovalOf(long id) {
-        Set<Long> gone = new TreeSet<>(removed);
-        gone.remove(id);
+        Set<Long> newRemoved = new TreeSet<>(removed);
+        newRemoved.remove(id);
         return new ClusterView(
-                members, Collections.unmodifiableSet(gone), version, downgradeTarget);
+                members, Collections.unmodifiableSet(newRemoved), version, downgradeTarget);
     }
 
     ClusterView withVersion(String newVersion) {
@@ -92,7 +98,7 @@ public record ClusterView(
         return new ClusterView(members, removed, version, target);
     }
 
-    private NavigableMap<Long, ClusterMember> copy() {
+    private NavigableMap<Long, ClusterMember> copyOfMembers() {
         NavigableMap<Long, ClusterMember> copy = new TreeMap<>(Long::compareUnsigned);
         copy.putAll(members);
         return copy;

@@ -24,20 +24,27 @@ import java.util.TreeSet;
 public final class MemberIds {
     private MemberIds() {}
 
+    /**
+     * The id of a founding member. {@code token} is the value of {@code --initial-cluster-token}.
+     */
     public static long ofInitialMember(Collection<String> peerUrls, String token) {
-        return firstEight(urls(peerUrls).append(token).toString().getBytes(StandardCharsets.UTF_8));
+        return idFromSha1(
+                joinSorted(peerUrls).append(token).toString().getBytes(StandardCharsets.UTF_8));
     }
 
     /** The id of a member that is added to a running cluster at the given time. */
     public static long ofAddedMember(Collection<String> peerUrls, long unixSeconds) {
-        return firstEight(
-                urls(peerUrls).append(unixSeconds).toString().getBytes(StandardCharsets.UTF_8));
+        return idFromSha1(
+                joinSorted(peerUrls)
+                        .append(unixSeconds)
+                        .toString()
+                        .getBytes(StandardCharsets.UTF_8));
     }
 
     public static long ofCluster(List<Long> memberIds) {
         ByteBuffer bytes = ByteBuffer.allocate(8 * memberIds.size());
         memberIds.stream().sorted(Long::compareUnsigned).forEach(bytes::putLong);
-        return firstEight(bytes.array());
+        return idFromSha1(bytes.array());
     }
 
     public static String text(long id) {
@@ -56,13 +63,13 @@ public final class MemberIds {
         return HexFormat.fromHexDigitsToLong(text);
     }
 
-    private static StringBuilder urls(Collection<String> peerUrls) {
+    private static StringBuilder joinSorted(Collection<String> peerUrls) {
         StringBuilder text = new StringBuilder();
         new TreeSet<>(peerUrls).forEach(text::append);
         return text;
     }
 
-    private static long firstEight(byte[] input) {
+    private static long idFromSha1(byte[] input) {
         try {
             return ByteBuffer.wrap(MessageDigest.getInstance("SHA-1").digest(input)).getLong();
         } catch (NoSuchAlgorithmException e) {

@@ -42,7 +42,7 @@ public final class MemberJson {
         return out.append('}').toString();
     }
 
-    /** Formats the context of an entry that promotes a learner. */
+    /** Formats the field {@code context} of the configuration change that promotes a learner. */
     public static String writePromotion(long memberId) {
         return "{\"id\":"
                 + Long.toUnsignedString(memberId)

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A leader raises the cluster version to the lowest one that the members announce, and an older
  * etcd then refuses the data. So a member without {@code --compat-version} announces the version
- * that its cluster already has. Only an operator raises that, and the member follows.
+ * that its cluster already has. Only an operator raises the cluster version, and the member then
+ * follows it.
  */
 public final class MemberVersion {
     private final Supplier<ClusterView> cluster;
@@ -30,18 +31,22 @@ public final class MemberVersion {
     }
 
     /**
-     * The version of the cluster, or the newest one until the cluster has one.
+     * A version that follows the cluster version. While the cluster has none, it is {@code lowest},
+     * or the newest supported version if that is null.
      *
-     * @param lowest a cluster version below which the member does not go: the one that it joins, or
-     *     the one that it had before a downgrade
+     * @param lowest a version below which the member does not go: that of the cluster that it
+     *     joins, or its own from before a downgrade; null for no limit
      */
     public static MemberVersion following(Supplier<ClusterView> cluster, @Nullable String lowest) {
         return new MemberVersion(cluster, CompatVersion.ofCluster(lowest), CompatVersion.V3_7);
     }
 
-    /** The version to announce. */
+    /**
+     * Returns the version to announce. After {@link #caughtUp}, this also makes that version the
+     * new lower limit.
+     */
     public synchronized CompatVersion current() {
-        CompatVersion found = of(cluster.get());
+        CompatVersion found = versionFor(cluster.get());
         if (found == null || (lowest != null && found.compareTo(lowest) < 0)) {
             return lowest == null ? highest : lowest;
         }
@@ -52,8 +57,8 @@ public final class MemberVersion {
     }
 
     /**
-     * The member's version while its cluster is being downgraded, otherwise null. A downgrade that
-     * it only replays does not count.
+     * The member's version while its cluster is being downgraded, otherwise null. Also null before
+     * {@link #caughtUp}, because the member may only be replaying an old downgrade from its log.
      */
     public @Nullable CompatVersion beforeDowngrade() {
         if (cluster.get().downgradeTarget() == null) {
@@ -70,21 +75,22 @@ public final class MemberVersion {
     }
 
     /**
-     * Tells that the member has caught up with its cluster. From now on its version never falls,
+     * Records that the member has caught up with its cluster. From now on its version never falls,
      * like that of a running etcd, so a cancelled downgrade restores the cluster's version. Until
      * now it may have replayed versions that the cluster left long ago.
      */
     public synchronized void caughtUp() {
         isUpToDate = true;
+        // Called for its effect: it raises `lowest` to the present version.
         var _ = current();
     }
 
     /**
      * The version to announce in this state of the cluster. During a downgrade, that is the version
      * above the target: a downgrade ends when all members announce its target, which must not
-     * happen before they are replaced.
+     * happen before they are replaced by the older program.
      */
-    private static @Nullable CompatVersion of(ClusterView view) {
+    private static @Nullable CompatVersion versionFor(ClusterView view) {
         String target = view.downgradeTarget();
         CompatVersion nearest = CompatVersion.ofCluster(target);
         if (target == null || nearest == null) {

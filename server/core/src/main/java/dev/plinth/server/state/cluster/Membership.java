@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Only the apply loop changes them, while it applies an entry. If the database already contains
  * an entry's effects, {@code persist} is false and only the memory changes. Any thread may read
- * {@link #view}. A removed id never returns.
+ * {@link #view}. The id of a removed member can never be added again.
  */
 public final class Membership implements ClusterState {
     private static final byte[] VERSION_KEY = utf8("clusterVersion");
@@ -56,9 +56,9 @@ public final class Membership implements ClusterState {
     }
 
     /**
-     * Adds a listener, which runs on the apply loop and must not block. It hears when a member is
-     * added, changed or removed, or has announced itself, when the cluster version is set, and when
-     * a leader's snapshot has replaced the database.
+     * Adds a listener, which runs on the apply loop and must not block. It is called when a member
+     * is added, changed or removed, or has published its attributes, when the cluster version is
+     * set, and when a leader's snapshot has replaced the database.
      */
     public void onChange(Runnable listener) {
         listeners.add(listener);
@@ -68,6 +68,7 @@ public final class Membership implements ClusterState {
         return localId;
     }
 
+    /** Whether the cluster has removed this member. */
     public boolean isRemoved() {
         return view.removed().contains(localId);
     }
@@ -115,7 +116,7 @@ public final class Membership implements ClusterState {
         }
         String version = view.version();
         if (version != null) {
-            log.info("set cluster version from store", "cluster-version", minor(version));
+            log.info("set cluster version from store", "cluster-version", majorMinor(version));
         }
     }
 
@@ -161,7 +162,7 @@ public final class Membership implements ClusterState {
         }
     }
 
-    /** Why to reject the change; null if it is allowed. */
+    /** Returns the reason for rejecting the change; null if it is allowed. */
     public @Nullable RefusedException validate(ConfChange change) {
         ClusterView now = view;
         long id = change.nodeId();
@@ -184,8 +185,9 @@ public final class Membership implements ClusterState {
     }
 
     /**
-     * The last voter must stay: without voters, raft ends every member. Whoever accepted the
-     * request may have checked it before another removal took effect.
+     * Refuses to remove an unknown member or the last voter: without voters, raft would fail on
+     * every member. The member that accepted the request may have checked it before another removal
+     * took effect, so it is checked again here.
      */
     private static @Nullable RefusedException validateRemoval(
             ClusterView now, @Nullable ClusterMember known) {
@@ -208,7 +210,7 @@ public final class Membership implements ClusterState {
         if (known != null) {
             return RefusedException.of(EtcdError.MEMBER_EXISTS);
         }
-        if (hasUrlOf(now, 0, change.member().peerUrls())) {
+        if (hasUrlOf(now, /* exceptId= */ 0, change.member().peerUrls())) {
             return RefusedException.of(EtcdError.PEER_URL_EXISTS);
         }
         return change.member().isLearner() && now.learnerCount() >= learnersMax
@@ -259,7 +261,9 @@ public final class Membership implements ClusterState {
 
     private void promote(long id) {
         ClusterMember old = required(id);
-        store(new ClusterMember(id, old.name(), old.peerUrls(), old.clientUrls(), false));
+        store(
+                new ClusterMember(
+                        id, old.name(), old.peerUrls(), old.clientUrls(), /* isLearner= */ false));
         logWithIds().info("promote member", "promoted-member-id", MemberIds.text(id));
     }
 
@@ -329,11 +333,18 @@ public final class Membership implements ClusterState {
             backend.put(SchemaBucket.CLUSTER, VERSION_KEY, utf8(version));
         }
         if (old == null) {
-            logWithIds().info("set initial cluster version", "cluster-version", minor(version));
+            logWithIds()
+                    .info("set initial cluster version", "cluster-version", majorMinor(version));
         } else if (!old.equals(version)) {
-            logWithIds().info("updated cluster version", "from", minor(old), "to", minor(version));
+            logWithIds()
+                    .info(
+                            "updated cluster version",
+                            "from",
+                            majorMinor(old),
+                            "to",
+                            majorMinor(version));
         }
-        log.info("enabled capabilities for version", "cluster-version", minor(version));
+        log.info("enabled capabilities for version", "cluster-version", majorMinor(version));
         listeners.forEach(Runnable::run);
     }
 
@@ -373,6 +384,7 @@ public final class Membership implements ClusterState {
         return member;
     }
 
+    /** Parses the JSON in the field {@code context} of a change, which describes the member. */
     private static MemberJson.Change context(ConfChange change) {
         var bytes = change.context();
         if (bytes == null) {
@@ -410,7 +422,7 @@ public final class Membership implements ClusterState {
         }
     }
 
-    private static String minor(String version) {
+    private static String majorMinor(String version) {
         int last = version.lastIndexOf('.');
         return last < 0 ? version : version.substring(0, last);
     }

@@ -4,8 +4,9 @@ import java.util.Collection;
 import java.util.function.LongPredicate;
 
 /**
- * The quorum rule for all decisions about members and replicas. Each caller says which voters
- * count, because each has other evidence: a connection, a report, or a stored entry.
+ * The quorum rule for all decisions about members and replicas. Each caller says which voters count
+ * as available, because each has its own evidence for that: a connection, a report, or a stored
+ * entry.
  */
 public final class Quorum {
     private Quorum() {}
@@ -15,7 +16,10 @@ public final class Quorum {
         return voters / 2 + 1;
     }
 
-    /** Whether {@code counted} are a majority of this many voters. Zero voters have none. */
+    /**
+     * Whether {@code counted} voters are a majority of {@code voters}. A group without voters never
+     * has a majority.
+     */
     public static boolean isMajority(long counted, int voters) {
         return counted >= size(voters);
     }
@@ -26,10 +30,10 @@ public final class Quorum {
     }
 
     /**
-     * Whether there is a majority both before and after a voter's removal. The first one commits
-     * the removal, so the removed voter may be part of it.
+     * Whether there is a majority both before and after a voter's removal. The majority before it
+     * commits the removal, so the voter that is being removed may be part of that one.
      *
-     * @param voters their number before the removal
+     * @param voters the number of voters before the removal
      * @param othersCounted how many of the other voters count
      */
     public static boolean survivesRemoval(

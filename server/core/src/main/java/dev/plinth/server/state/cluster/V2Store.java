@@ -16,8 +16,8 @@ import java.util.TreeMap;
  *  /1                              empty directory
  * </pre>
  *
- * <p>The event history is empty, but is written with its full capacity, because the reader accesses
- * it by index.
+ * <p>The event history is empty, but is written with its full capacity, because etcd accesses it by
+ * index.
  */
 public final class V2Store {
     private static final int HISTORY_CAPACITY = 1000;
@@ -33,12 +33,13 @@ public final class V2Store {
         return store.out.toString();
     }
 
+    /** Writes the whole store to {@link #out}. */
     private void document(ClusterView cluster) {
         Map<String, Runnable> top = new TreeMap<>();
-        top.put("0", () -> directory("/0", cluster(cluster)));
-        top.put("1", () -> directory("/1", Map.of()));
+        top.put("0", () -> writeDirectory("/0", cluster(cluster)));
+        top.put("1", () -> writeDirectory("/1", Map.of()));
         out.append("{\"Root\":");
-        directory("/", top);
+        writeDirectory("/", top);
         out.append(",\"WatcherHub\":{\"EventHistory\":{\"Queue\":{\"Events\":[null");
         out.repeat(",null", HISTORY_CAPACITY - 1);
         out.append("],\"Size\":0,\"Front\":0,\"Back\":0,\"Capacity\":").append(HISTORY_CAPACITY);
@@ -69,51 +70,59 @@ public final class V2Store {
         out.append("},\"CurrentVersion\":2}");
     }
 
+    /** The children of {@code /0}: the name of each, and an action that writes it. */
     private Map<String, Runnable> cluster(ClusterView cluster) {
         Map<String, Runnable> children = new TreeMap<>();
-        children.put("members", () -> directory("/0/members", members(cluster)));
+        children.put("members", () -> writeDirectory("/0/members", members(cluster)));
         if (!cluster.removed().isEmpty()) {
             children.put(
-                    "removed_members", () -> directory("/0/removed_members", removed(cluster)));
+                    "removed_members",
+                    () -> writeDirectory("/0/removed_members", removed(cluster)));
         }
         String version = cluster.version();
         if (version != null) {
-            children.put("version", () -> value("/0/version", version));
+            children.put("version", () -> writeValue("/0/version", version));
         }
         return children;
     }
 
+    /** The children of {@code /0/members}. */
     private Map<String, Runnable> members(ClusterView cluster) {
         Map<String, Runnable> children = new TreeMap<>();
         for (ClusterMember member : cluster.members().values()) {
             String id = MemberIds.text(member.id());
             String path = "/0/members/" + id;
             Map<String, Runnable> parts = new TreeMap<>();
-            parts.put("raftAttributes", () -> value(path + "/raftAttributes", raft(member)));
+            parts.put(
+                    "raftAttributes",
+                    () -> writeValue(path + "/raftAttributes", raftAttributesJson(member)));
             if (!member.clientUrls().isEmpty()) {
-                parts.put("attributes", () -> value(path + "/attributes", published(member)));
+                parts.put(
+                        "attributes",
+                        () -> writeValue(path + "/attributes", attributesJson(member)));
             }
-            children.put(id, () -> directory(path, parts));
+            children.put(id, () -> writeDirectory(path, parts));
         }
         return children;
     }
 
+    /** The children of {@code /0/removed_members}. */
     private Map<String, Runnable> removed(ClusterView cluster) {
         Map<String, Runnable> children = new TreeMap<>();
         for (long id : cluster.removed()) {
             String text = MemberIds.text(id);
-            children.put(text, () -> value("/0/removed_members/" + text, ""));
+            children.put(text, () -> writeValue("/0/removed_members/" + text, ""));
         }
         return children;
     }
 
-    private static String raft(ClusterMember member) {
+    private static String raftAttributesJson(ClusterMember member) {
         StringBuilder json = new StringBuilder("{\"peerURLs\":");
         JsonStrings.appendAsGo(json, member.peerUrls());
         return json.append(member.isLearner() ? ",\"isLearner\":true}" : "}").toString();
     }
 
-    private static String published(ClusterMember member) {
+    private static String attributesJson(ClusterMember member) {
         StringBuilder json = new StringBuilder("{");
         if (!member.name().isEmpty()) {
             JsonStrings.appendAsGo(json.append("\"name\":"), member.name()).append(',');
@@ -122,9 +131,12 @@ public final class V2Store {
         return json.append('}').toString();
     }
 
-    /** Writes a directory. Each child's action writes that child. */
-    private void directory(String path, Map<String, Runnable> children) {
-        head(path, "");
+    /**
+     * Writes a directory. {@code children} maps the name of each child to an action that writes
+     * that child.
+     */
+    private void writeDirectory(String path, Map<String, Runnable> children) {
+        writeNodeStart(path, "");
         out.append('{');
         String separator = "";
         for (Map.Entry<String, Runnable> child : children.entrySet()) {
@@ -135,12 +147,12 @@ public final class V2Store {
         out.append("}}");
     }
 
-    private void value(String path, String text) {
-        head(path, text);
+    private void writeValue(String path, String text) {
+        writeNodeStart(path, text);
         out.append("null}");
     }
 
-    private void head(String path, String text) {
+    private void writeNodeStart(String path, String text) {
         JsonStrings.appendAsGo(out.append("{\"Path\":"), path);
         out.append(",\"CreatedIndex\":0,\"ModifiedIndex\":0,\"ExpireTime\":\"").append(NEVER);
         JsonStrings.appendAsGo(out.append("\",\"Value\":"), text).append(",\"Children\":");

@@ -16,10 +16,14 @@ public sealed interface ApplyResult {
      * A compaction was accepted. Reads below its revision are rejected from now on.
      *
      * @param revision the store's current revision, for the response header
-     * @param physical completes when the space is free; some requests are only answered then
+     * @param physical completes when the compacted data has been deleted. A request with {@code
+     *     physical} set is only answered then
      */
     record Compacted(long revision, CompletionStage<Void> physical) implements ApplyResult {}
 
-    /** The request was rejected, on every member. */
+    /**
+     * The client gets an error. Usually every member has rejected the request. But a write has
+     * still happened if only this member has exceeded its quota, or could not build the response.
+     */
     record Refused(RefusedException reason) implements ApplyResult {}
 }

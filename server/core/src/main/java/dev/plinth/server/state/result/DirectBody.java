@@ -13,8 +13,8 @@ public interface DirectBody extends ResponseBody {
     /**
      * Writes exactly {@link #size()} bytes.
      *
-     * @param direct where {@code out} writes to, if that is known; flush {@code out} before using
-     *     it
+     * @param direct the channel to which {@code out} writes; null if that is unknown. An
+     *     implementation must flush {@code out} before it writes to the channel
      */
     void writeTo(CodedOutputStream out, @Nullable WritableByteChannel direct) throws IOException;
 
@@ -22,8 +22,8 @@ public interface DirectBody extends ResponseBody {
     static void write(
             ResponseBody body, CodedOutputStream out, @Nullable WritableByteChannel direct)
             throws IOException {
-        if (body instanceof DirectBody own) {
-            own.writeTo(out, direct);
+        if (body instanceof DirectBody directBody) {
+            directBody.writeTo(out, direct);
         } else {
             body.writeTo(out);
         }

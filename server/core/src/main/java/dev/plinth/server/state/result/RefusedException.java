@@ -14,11 +14,15 @@ public final class RefusedException extends Exception {
     private final boolean isUnavailable;
 
     private RefusedException(EtcdError error, String text) {
-        this(error, text, false);
+        this(error, text, /* isUnavailable= */ false);
     }
 
     private RefusedException(EtcdError error, String text, boolean isUnavailable) {
-        super(text, null, false, false);
+        super(
+                text,
+                /* cause= */ null,
+                /* enableSuppression= */ false,
+                /* writableStackTrace= */ false);
         this.isUnavailable = isUnavailable;
         this.error = error;
     }
@@ -39,7 +43,7 @@ public final class RefusedException extends Exception {
 
     /** Creates an exception that clients see as status Unavailable with the error's text. */
     public static RefusedException unavailable(EtcdError error) {
-        return new RefusedException(error, error.name(), true);
+        return new RefusedException(error, error.name(), /* isUnavailable= */ true);
     }
 
     /** Creates an exception that clients see as status Unknown with exactly this text. */
@@ -48,8 +52,8 @@ public final class RefusedException extends Exception {
     }
 
     /**
-     * Finds the exception with which a stage failed, whether wrapped or not. Creates one for any
-     * other failure.
+     * Finds the exception with which a {@code CompletionStage} failed, whether wrapped or not.
+     * Creates one for any other failure.
      */
     public static RefusedException of(Throwable failure) {
         Throwable cause =

@@ -17,7 +17,10 @@ public interface ResponseBody {
     /** Writes exactly {@link #size()} bytes. */
     void writeTo(CodedOutputStream out) throws IOException;
 
-    /** A body that observers can get as a message. */
+    /**
+     * A body that is also available as a protobuf message, for code that has to inspect the
+     * response.
+     */
     interface WithMessage extends ResponseBody {
         MessageLite message();
     }

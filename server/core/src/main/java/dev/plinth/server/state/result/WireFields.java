@@ -15,12 +15,15 @@ public final class WireFields {
         return value == 0 ? 0 : CodedOutputStream.computeUInt64Size(field, value);
     }
 
-    /** Omits a zero, as protobuf does. */
+    /** Writes a varint field. Writes nothing for a zero, as protobuf does. */
     public static int putNumber(byte[] array, int at, int field, long value) {
         return value == 0 ? at : putVarint(array, putVarint(array, at, field << 3), value);
     }
 
-    /** The start of a field with bytes or a message. */
+    /**
+     * Writes the tag and the length of a field with bytes or a message. The caller writes its
+     * content.
+     */
     public static int putLength(byte[] array, int at, int field, int length) {
         int tag = field << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED;
         return putVarint(array, putVarint(array, at, tag), length);

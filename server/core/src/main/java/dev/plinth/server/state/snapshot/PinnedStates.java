@@ -18,13 +18,16 @@ import java.util.function.Supplier;
 
 /**
  * Provides the state of the database for a member that needs a snapshot. It pins the current state,
- * so that later writes do not change what is sent, and adds its index and the cluster's members to
- * the message that announces it.
+ * so that later writes do not change what is sent, and adds the index and the cluster's members of
+ * that state to the raft message that announces the snapshot.
  */
 public final class PinnedStates implements SnapshotSource {
-    /** Decides whether a member may get this member's keys. Any thread. */
+    /**
+     * Decides whether another member may get a snapshot of this member's keys. Any thread may call
+     * it.
+     */
     public interface Guard {
-        /** Throws unless the member may get them. */
+        /** Throws unless the receiver may get the snapshot. */
         void check(long receiverId) throws SuspectKeysException;
     }
 
@@ -42,7 +45,9 @@ public final class PinnedStates implements SnapshotSource {
         this.viewAt = viewAt;
     }
 
-    /** Whether a damaged page has ended a transfer since the last call. Any thread. */
+    /**
+     * Whether a damaged page has aborted a transfer since the last call. Any thread may call this.
+     */
     public boolean takeDamagedTransfer() {
         return hasMetDamage.getAndSet(false);
     }

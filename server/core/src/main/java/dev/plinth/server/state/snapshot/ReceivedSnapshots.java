@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  snap/tmpN           while it is being received; the next start deletes unfinished ones
  *  snap/INDEX.snap.db  complete and durable; 16 hex digits
- *  snap/db             once raft has accepted it and the log says so
+ *  snap/db             once raft has accepted it and the log has recorded that
  * </pre>
  */
 public final class ReceivedSnapshots implements SnapshotSink {
@@ -88,7 +88,10 @@ public final class ReceivedSnapshots implements SnapshotSink {
                         Buckets.doubling(0.1, 10));
     }
 
-    /** Lets a transfer fail rather than take the room that other stores need. */
+    /**
+     * Sets the disk quota. A transfer that exceeds it fails, rather than take the disk space that
+     * other stores (keyspaces) need.
+     */
     public void limitBy(Supplier<DiskQuota> newQuota) {
         diskQuota = newQuota;
     }
@@ -113,8 +116,9 @@ public final class ReceivedSnapshots implements SnapshotSink {
     }
 
     /**
-     * Deletes databases that the member has overtaken. Raft only accepts a snapshot ahead of the
-     * committed entries, so these will never be installed. Any thread.
+     * Deletes the received databases whose index is below {@code appliedIndex}. Raft only accepts a
+     * snapshot ahead of the committed entries, so these will never be installed. Any thread may
+     * call this.
      *
      * @param appliedIndex the last entry that the member has applied
      */
@@ -153,8 +157,12 @@ public final class ReceivedSnapshots implements SnapshotSink {
                 ByteBuffer.allocateDirect(256 << 10).order(ByteOrder.LITTLE_ENDIAN);
         private final long begunNanos = clock.monotonicNanos();
         private long length;
-        private long writebackStarted;
-        private long writebackEnded;
+
+        /** The offset up to which the kernel was told to write the file to the device. */
+        private long writebackStartedUpTo;
+
+        /** The offset up to which the kernel has written the file to the device. */
+        private long writebackEndedUpTo;
 
         Incoming(long announcedIndex, Path temporary, DiskFile file) {
             this.announcedIndex = announcedIndex;
@@ -185,17 +193,19 @@ public final class ReceivedSnapshots implements SnapshotSink {
                 length += block.limit();
             }
             block.clear();
-            if (length - writebackStarted >= WRITEBACK_BYTES) {
-                file.startWriteback(writebackStarted, length - writebackStarted);
+            if (length - writebackStartedUpTo >= WRITEBACK_BYTES) {
+                file.startWriteback(writebackStartedUpTo, length - writebackStartedUpTo);
                 // This slows down a sender that is faster than the device.
-                if (writebackStarted > writebackEnded) {
-                    file.awaitWriteback(writebackEnded, writebackStarted - writebackEnded);
-                    if (writebackEnded >= CACHED_BYTES) {
-                        file.dropCache(writebackEnded, writebackStarted - writebackEnded);
+                if (writebackStartedUpTo > writebackEndedUpTo) {
+                    file.awaitWriteback(
+                            writebackEndedUpTo, writebackStartedUpTo - writebackEndedUpTo);
+                    if (writebackEndedUpTo >= CACHED_BYTES) {
+                        file.dropCache(
+                                writebackEndedUpTo, writebackStartedUpTo - writebackEndedUpTo);
                     }
-                    writebackEnded = writebackStarted;
+                    writebackEndedUpTo = writebackStartedUpTo;
                 }
-                writebackStarted = length;
+                writebackStartedUpTo = length;
             }
         }
 
@@ -208,7 +218,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
             file.close();
             Snapshot found;
             try {
-                found = contained(announced);
+                found = actualSnapshot(announced);
             } catch (IOException | RuntimeException e) {
                 throw new IOException(
                         "not a database at index " + announced.index() + ": " + e.getMessage(), e);
@@ -243,19 +253,21 @@ public final class ReceivedSnapshots implements SnapshotSink {
         }
 
         /**
-         * Returns what the database contains, which may be newer than announced. Checks this now,
-         * because installing the database later cannot be undone.
+         * Returns the snapshot that the received database really holds, which may be newer than
+         * announced. Throws if it is older. This is checked now, because installing the database
+         * later cannot be undone.
          */
-        private Snapshot contained(Snapshot announced) throws IOException {
+        private Snapshot actualSnapshot(Snapshot announced) throws IOException {
             long index = consistentIndex();
             if (index == announced.index()) {
                 return announced;
             }
-            Snapshot newer = index > announced.index() ? described(index) : null;
+            Snapshot newer = index > announced.index() ? describeNewer(index) : null;
             if (newer == null) {
                 throw new IOException("its consistent index is " + index);
             }
-            // The installer must still see that the cluster has V2 data.
+            // The new description has only the members. If the announced one has keys of etcd's V2
+            // API, keep its data, so that the check before the installation still finds them.
             Bytes store = announced.data();
             boolean hasV2Data = store != null && V2Data.firstPath(store.toArray()) != null;
             return hasV2Data ? new Snapshot(store, newer.metadata()) : newer;
@@ -294,7 +306,7 @@ public final class ReceivedSnapshots implements SnapshotSink {
          * the term of its last entry. Everything in a database is committed, so raft may start from
          * any index that a database has.
          */
-        private @Nullable Snapshot described(long index) {
+        private @Nullable Snapshot describeNewer(long index) {
             try (Backend backend =
                     Backend.open(
                             Database.open(

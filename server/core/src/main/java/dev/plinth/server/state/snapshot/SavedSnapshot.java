@@ -23,7 +23,7 @@ public final class SavedSnapshot {
     private static final int CHECKSUM_BYTES = 32;
     private static final int BUFFER_BYTES = 1 << 20;
 
-    /** Learns how much of the database is copied. */
+    /** Is told how many bytes of the database have been copied so far. */
     public interface Progress {
         void copied(long bytes) throws IOException;
     }
@@ -54,7 +54,8 @@ public final class SavedSnapshot {
             copied += read;
             progress.copied(copied);
         }
-        // The buffer is a multiple of 512 bytes, so the last part has the whole checksum.
+        // The database and the buffer are multiples of 512 bytes, so the last read contains the
+        // whole checksum.
         boolean hasChecksum = read % GRAIN_BYTES == CHECKSUM_BYTES;
         int end = hasChecksum ? read - CHECKSUM_BYTES : read;
         out.write(buffer, 0, end);

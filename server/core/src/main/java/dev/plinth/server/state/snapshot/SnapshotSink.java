@@ -15,8 +15,9 @@ public interface SnapshotSink {
          * Makes the file durable under a name that contains the index.
          *
          * @param announced what the sender's message says about the database
-         * @return what the database contains. This is newer than announced if the sender is an etcd
-         *     that restarted and does not know yet that its last entries are committed.
+         * @return the snapshot that the database really holds. This is newer than announced if the
+         *     sender is an etcd that restarted and does not know yet that its last entries are
+         *     committed.
          * @throws IOException if it cannot be stored, or is older than announced. The caller must
          *     then {@link #discard} it.
          */

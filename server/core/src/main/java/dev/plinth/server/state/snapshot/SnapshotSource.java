@@ -6,9 +6,12 @@ import java.nio.channels.WritableByteChannel;
 
 /** Provides this member's current state, for a member that is too far behind. */
 public interface SnapshotSource {
-    /** A state that stays unchanged until the caller closes it. Only for one thread. */
+    /** A state that stays unchanged until the caller closes it. Not thread-safe. */
     interface PinnedSnapshot extends AutoCloseable {
-        /** raft's message with the index, term and members of the state. */
+        /**
+         * The raft message that announces the snapshot, with the index, term and members of the
+         * state.
+         */
         Message message();
 
         long databaseBytes();

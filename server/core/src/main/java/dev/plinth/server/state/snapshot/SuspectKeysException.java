@@ -7,7 +7,8 @@ public final class SuspectKeysException extends IOException {
     private static final long serialVersionUID = 1L;
 
     /**
-     * @param remedy continues the message; empty if the cluster works without the snapshot
+     * @param remedy advice that is inserted into the message, beginning with "; ". Empty if the
+     *     cluster works without the snapshot
      */
     public SuspectKeysException(String remedy) {
         super(

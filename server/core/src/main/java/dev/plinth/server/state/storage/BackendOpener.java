@@ -15,7 +15,10 @@ import java.nio.file.Path;
 
 /** Opens database files with the member's settings. */
 public final class BackendOpener {
-    /** etcd only logs this after ten seconds, but an operator should know immediately. */
+    /**
+     * How long to wait for the lock of the file before logging that another process holds it. etcd
+     * waits for ten seconds, but an operator should know immediately.
+     */
     private static final long LOCK_NOTICE_NANOS = 100_000_000L;
 
     /**
@@ -47,11 +50,15 @@ public final class BackendOpener {
         this.log = log;
     }
 
-    /** The memory quotas of the store whose files this opens. */
+    /** The memory and disk quotas of the store whose files this opens. */
     public StoreQuotas quotas() {
         return quotas;
     }
 
+    /**
+     * Makes the write buffer of the backend follow its memory quota, which may change while other
+     * stores share the process.
+     */
     private void limitBuffer(Backend backend) {
         MemoryQuota buffer =
                 quotas.of(StoreQuotas.Kind.WRITE_BUFFER)
@@ -84,10 +91,12 @@ public final class BackendOpener {
                                         LockWait.forever(clock)
                                                 .withNotice(
                                                         LOCK_NOTICE_NANOS,
-                                                        () -> tellLocked(file))));
+                                                        () -> logWaitingForLock(file))));
+        // Damage that was found in a previous file does not concern this one.
         damage.forget();
         database.onDamage(damage::found);
-        // The other half is for the heap, the index and other programs.
+        // The file may use half of the memory as page cache. The other half is for the heap, the
+        // key index and other programs.
         database.limitCache(() -> options.memoryBytes().getAsLong() / 2);
         Backend backend;
         try {
@@ -106,6 +115,7 @@ public final class BackendOpener {
         if (options.spillBytes() > 0) {
             backend.spillTo(disk, file.resolveSibling(SCRATCH_NAME), options.spillBytes());
         }
+        // Keyspaces have elastic logs. They are often idle, so their committer may sleep for long.
         if (options.wal().isElastic()) {
             backend.restWhenIdle();
         }
@@ -118,7 +128,7 @@ public final class BackendOpener {
         return backend;
     }
 
-    /** Knows the damaged pages of all files that this has opened. */
+    /** The damaged pages that readers have found in the file that was opened last. */
     public PageDamage damage() {
         return damage;
     }
@@ -133,7 +143,7 @@ public final class BackendOpener {
                 defaults.checkpointBytes());
     }
 
-    private void tellLocked(Path database) {
+    private void logWaitingForLock(Path database) {
         log.info(
                 "db file is flocked by another process, or taking too long",
                 "path",

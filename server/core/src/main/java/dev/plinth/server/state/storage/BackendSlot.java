@@ -26,7 +26,10 @@ public final class BackendSlot implements Supplier<Backend>, AutoCloseable {
         onSwitch.run();
     }
 
-    /** Switches, and keeps the previous database until {@link #closeReplaced} or {@link #close}. */
+    /**
+     * Switches to another database, and keeps the previous one open until {@link #closeReplaced} or
+     * {@link #close}.
+     */
     void replace(Backend newBackend) {
         replaced.add(backend);
         set(newBackend);

@@ -13,14 +13,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The agent of the thread {@code committer}, which writes the database file. It measures each turn,
- * using etcd's names for the phases of a commit. A flush moves buffered changes into the database's
- * pages, and a checkpoint makes these durable.
+ * which is one call of {@link #doWork}, using etcd's names for the phases of a commit. A flush
+ * moves buffered changes into the database's pages, and a checkpoint makes these durable.
  */
 public final class CommitTurn implements Agent {
     private final BackendSlot slot;
     private final Clock clock;
     private final Timeline timeline;
-    private final Histogram seconds;
+    private final Histogram commitSeconds;
     private final Histogram rebalanceSeconds;
     private final Histogram spillSeconds;
     private final Histogram writeSeconds;
@@ -37,7 +37,7 @@ public final class CommitTurn implements Agent {
         this.slot = slot;
         this.clock = clock;
         this.timeline = timeline;
-        seconds =
+        commitSeconds =
                 metrics.histogram(
                         "etcd_disk_backend_commit_duration_seconds",
                         "The latency distributions of commit called by backend.",
@@ -89,14 +89,14 @@ public final class CommitTurn implements Agent {
         long now = clock.monotonicNanos();
         Backend backend = slot.get();
         Committer committer = backend.committer();
-        // Each time, because a leader's snapshot may have replaced the backend.
+        // Set the callback in each turn, because a leader's snapshot may have replaced the backend.
         committer.onWork(wakeUp);
         timeline.flushes().begin(now);
         int flushed = flush(committer, now);
         long flushedNanos = clock.monotonicNanos();
         timeline.flushes().endIf(flushed > 0, flushedNanos);
         if (flushed > 0) {
-            long rebalancing = rebalancing(backend);
+            long rebalancing = rebalanceNanosSinceLastCall(backend);
             rebalanceSeconds.observeNanos(rebalancing);
             spillSeconds.observeNanos(Math.max(0, flushedNanos - now - rebalancing));
         }
@@ -105,9 +105,10 @@ public final class CommitTurn implements Agent {
         if (checkpoints > 0) {
             // A checkpoint only writes and syncs, so both metrics get the same time.
             long tookNanos = clock.monotonicNanos() - flushedNanos;
-            seconds.observeNanos(tookNanos);
+            commitSeconds.observeNanos(tookNanos);
             writeSeconds.observeNanos(tookNanos);
         }
+        // doWriteBehind writes a few flushed pages ahead of their checkpoint.
         int writes = checkpoints + committer.doWriteBehind();
         timeline.checkpoints().endIf(writes > 0, clock.monotonicNanos());
         return flushed + writes;
@@ -123,7 +124,7 @@ public final class CommitTurn implements Agent {
     }
 
     /** The time spent on rebalancing since the last call. */
-    private long rebalancing(Backend backend) {
+    private long rebalanceNanosSinceLastCall(Backend backend) {
         long before = backend == measured ? rebalancedNanos : 0;
         measured = backend;
         rebalancedNanos = backend.rebalanceNanos();

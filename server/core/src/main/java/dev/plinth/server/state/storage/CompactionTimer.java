@@ -12,7 +12,7 @@ import dev.plinth.walio.io.Clock;
 /**
  * The agent of the thread {@code compactor}. It runs the steps of compactions and measures them:
  * how long each step blocked others, how many entries were deleted, the total duration, and the end
- * of the last compaction. Only for the compactor's thread.
+ * of the last compaction. Only the compactor's thread may use this class.
  */
 public final class CompactionTimer implements Agent {
     private static final double NANOS_PER_MILLI = 1e6;
@@ -20,7 +20,10 @@ public final class CompactionTimer implements Agent {
     private static final long IDLE = -1;
     private static final long SLEEP_NANOS_MAX = 10_000_000;
 
-    /** A new compaction wakes the thread, so it only has to look for overdue responses. */
+    /**
+     * The sleep while no compaction is pending. A new compaction wakes the thread, so it only needs
+     * a rare turn, in which the compactor ends responses that have held an old state for too long.
+     */
     private static final long IDLE_SLEEP_NANOS = 30_000_000_000L;
 
     private final KeyValueStore store;
@@ -30,6 +33,8 @@ public final class CompactionTimer implements Agent {
     private final Histogram indexPauseMillis;
     private final Histogram totalMillis;
     private final Gauge lastSeconds;
+
+    /** When the running compaction made its first step; {@link #IDLE} if none is running. */
     private long startNanos = IDLE;
 
     public CompactionTimer(KeyValueStore store, Clock clock, SpanRing steps, Metrics metrics) {
@@ -68,7 +73,7 @@ public final class CompactionTimer implements Agent {
 
     @Override
     public long idleNanosMax() {
-        if (isComplete()) {
+        if (areAllCompactionsDone()) {
             return IDLE_SLEEP_NANOS;
         }
         return startNanos == IDLE
@@ -76,7 +81,7 @@ public final class CompactionTimer implements Agent {
                 : Math.min(SLEEP_NANOS_MAX, store.compactor().pauseNanos());
     }
 
-    private boolean isComplete() {
+    private boolean areAllCompactionsDone() {
         return store.compactionBarrier().toCompletableFuture().isDone();
     }
 
@@ -90,6 +95,7 @@ public final class CompactionTimer implements Agent {
     }
 
     private int step() {
+        // This thread also saves the key index to disk. That does not count as a compaction.
         if (store.compactor().saveIndexStep()) {
             return 1;
         }
@@ -104,7 +110,7 @@ public final class CompactionTimer implements Agent {
         }
         long end = clock.monotonicNanos();
         (isIndexNext ? indexPauseMillis : pauseMillis).observe((end - nowNanos) / NANOS_PER_MILLI);
-        if (isComplete()) {
+        if (areAllCompactionsDone()) {
             totalMillis.observe((end - startNanos) / NANOS_PER_MILLI);
             lastSeconds.set(clock.wallMillis() / SECOND_MILLIS);
             startNanos = IDLE;

@@ -39,7 +39,8 @@ public final class DamageException extends StartException {
     }
 
     /**
-     * What is wrong with the content of the database, if that has caused a failure; otherwise null.
+     * Searches a failure, its causes and its suppressed exceptions for damage to the database's
+     * content. Returns the message of that error, or null if there is none.
      */
     public static @Nullable String inDatabase(Throwable failure) {
         if (failure instanceof DatabaseException.Corrupted

@@ -53,12 +53,17 @@ public final class DataDir {
         return root.resolve("member");
     }
 
-    /** Where a pod of a StatefulSet keeps the files of the member that the cluster has removed. */
+    /**
+     * The directory in which a pod of a StatefulSet keeps the files of its previous member, after
+     * the cluster has removed that member.
+     */
     public Path formerMember() {
         return root.resolve("member.former");
     }
 
-    /** Exists while a restore writes to the directory, and after one was interrupted. */
+    /**
+     * A file that exists while a restore writes to the directory, and after one was interrupted.
+     */
     public Path unfinishedRestore() {
         return root.resolve(UNFINISHED_RESTORE);
     }
@@ -85,6 +90,8 @@ public final class DataDir {
         boolean hasProxy;
         try {
             names = disk.exists(root) ? disk.list(root) : List.of();
+            // A regular file of this name is Plinth's own mark, and not the directory of a v2
+            // proxy.
             hasProxy =
                     names.contains(PROXY)
                             && disk.status(root.resolve(PROXY)).kind() != FileStatus.Kind.REGULAR;
@@ -105,7 +112,7 @@ public final class DataDir {
                             : "v2 http proxy has already been deprecated in 3.6");
         }
         List<String> unknown = new ArrayList<>(names);
-        // "fixtures" contains self-made certificates. After a crash, there may be a ".touch".
+        // "fixtures" contains self-signed certificates. After a crash, there may be a ".touch".
         unknown.removeAll(
                 List.of(
                         "member",
@@ -128,7 +135,7 @@ public final class DataDir {
         return hasMember;
     }
 
-    /** Whether there is a log. Any file with the suffix counts. */
+    /** Whether there is a log. Any file whose name ends with {@code .wal} counts. */
     public boolean hasWal() throws StartException {
         try {
             return disk.exists(wal) && disk.list(wal).stream().anyMatch(n -> n.endsWith(".wal"));
@@ -146,13 +153,13 @@ public final class DataDir {
     }
 
     /**
-     * Creates missing directories and checks that they are writable. Changes no files, because
-     * another process may be using them.
+     * Creates missing directories and checks that they are writable. Changes no existing files,
+     * because another process may be using them.
      */
     public void prepare() throws StartException {
-        makeWritable(root, "cannot access data directory: ");
-        makeWritable(member(), "cannot access member directory: ");
-        makeWritable(snap(), "cannot write to snapshot directory: ");
+        createAndCheckWritable(root, "cannot access data directory: ");
+        createAndCheckWritable(member(), "cannot access member directory: ");
+        createAndCheckWritable(snap(), "cannot write to snapshot directory: ");
         try {
             if (!disk.exists(wal)) {
                 createAll(wal);
@@ -163,7 +170,7 @@ public final class DataDir {
         }
     }
 
-    private void makeWritable(Path folder, String failure) throws StartException {
+    private void createAndCheckWritable(Path folder, String errorPrefix) throws StartException {
         try {
             if (disk.exists(folder)) {
                 warnOfMode(folder);
@@ -172,7 +179,7 @@ public final class DataDir {
             }
             touch(folder);
         } catch (IOException e) {
-            throw new StartException(failure + e.getMessage(), e);
+            throw new StartException(errorPrefix + e.getMessage(), e);
         }
     }
 
@@ -218,7 +225,8 @@ public final class DataDir {
     /**
      * Creates and deletes a file, to check that the directory is writable and to make the names in
      * it durable. The previous process may have ended because a sync of the directory failed. The
-     * kernel then considers the directory clean until something in it changes.
+     * kernel then considers the directory clean, and another sync would do nothing unless something
+     * in it changes first.
      */
     private void touch(Path folder) throws IOException {
         Path probe = folder.resolve(".touch");

@@ -17,10 +17,12 @@ import org.jspecify.annotations.Nullable;
  * @param database how to open the page file
  * @param backend when buffered changes become durable; flags for the batch size take precedence
  * @param memoryBytes the memory of the machine or the container
- * @param exactSnapshotCountMax up to this {@code --snapshot-count}, a snapshot forces a checkpoint
+ * @param exactSnapshotCountMax if {@code --snapshot-count} is at most this, a raft snapshot forces
+ *     a checkpoint of the database instead of waiting for the next one
  * @param spillBytes from which size on the changes of one entry go to a temporary file (see {@link
  *     Backend#spillTo}); 0 keeps all changes and their events on the heap
- * @param buildTurn shared by all stores that spill and are opened with these options
+ * @param buildTurn limits the heap for building watch events from history. All stores with these
+ *     options and with {@code spillBytes} above 0 share it
  * @param sortBytes the heap that such stores share to rebuild their indexes; null for no limit
  */
 public record EngineOptions(
@@ -55,18 +57,26 @@ public record EngineOptions(
             BackendOptions backend,
             LongSupplier memoryBytes,
             long exactSnapshotCountMax) {
-        this(wal, database, backend, memoryBytes, exactSnapshotCountMax, 0, new BuildTurn(), null);
+        this(
+                wal,
+                database,
+                backend,
+                memoryBytes,
+                exactSnapshotCountMax,
+                /* spillBytes= */ 0,
+                new BuildTurn(),
+                /* sortBytes= */ null);
     }
 
     /** Settings for a database that fits into the memory, and whose snapshots can wait. */
     public EngineOptions(WalOptions wal, Options database, BackendOptions backend) {
-        this(wal, database, backend, () -> Long.MAX_VALUE, 0);
+        this(wal, database, backend, () -> Long.MAX_VALUE, /* exactSnapshotCountMax= */ 0);
     }
 
     /**
-     * Shrinks the write buffer and the dirty pages between checkpoints in proportion to a small
-     * heap. Under large writes, the buffer and its copies would take 100 MiB, and the pages 64 MiB
-     * more.
+     * Returns a copy that shrinks the write buffer and the dirty pages between checkpoints in
+     * proportion to a small heap. Otherwise, under large writes, the buffer and its copies would
+     * take 100 MiB, and the pages 64 MiB more.
      */
     public EngineOptions forMemory(MemoryPlan plan, LongSupplier totalBytes) {
         return new EngineOptions(

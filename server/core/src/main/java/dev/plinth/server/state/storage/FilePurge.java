@@ -7,8 +7,8 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Deletes the oldest files of one type until the limit is met. The disk lists files by name, and
- * their names sort by age.
+ * Deletes the oldest files with a given suffix until at most {@code keptMax} remain. {@link
+ * Disk#list} sorts the files by name, and their names sort by age.
  *
  * <p>Runs on the maintenance thread.
  */
@@ -20,7 +20,7 @@ public final class FilePurge {
     private final Log log;
 
     /**
-     * @param suffix of the files' names
+     * @param suffix only files whose names end with this count
      * @param keptMax most files to keep; 0 keeps all
      */
     public FilePurge(Disk disk, Path folder, String suffix, long keptMax, Log log) {

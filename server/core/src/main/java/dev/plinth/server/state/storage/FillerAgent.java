@@ -6,7 +6,10 @@ import dev.plinth.walio.WriteAheadLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 
-/** Prepares and frees the segments of a log that has no filler thread. It waits for the disk. */
+/**
+ * Prepares the next segment file of a write-ahead log in advance, and frees old ones. It serves a
+ * log that has no thread of its own for that. Its turns block on the disk.
+ */
 public final class FillerAgent implements Agent {
     private final SegmentFiller filler;
     private volatile Runnable wakeUp = () -> {};

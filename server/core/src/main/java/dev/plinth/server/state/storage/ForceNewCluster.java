@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * entries that remove all other members. The ids of the member and the cluster stay the same.
  *
  * <p>The whole log stays, and now counts as committed. etcd drops the entries after the commit
- * index in the log. But that index is only written with the next entry, so the last entries may
- * have been acknowledged.
+ * index in the log. But that index is only written together with the next entry, so entries after
+ * it may already have been acknowledged to clients.
  */
 public final class ForceNewCluster {
     private final WireForm form;
@@ -43,7 +43,7 @@ public final class ForceNewCluster {
     }
 
     /**
-     * Writes the changes durably.
+     * Durably appends the entries that leave this member as the only one.
      *
      * @param appliedIndex index of the last entry in the database
      * @param members the members in the database
@@ -57,9 +57,9 @@ public final class ForceNewCluster {
                         Math.max(found.state().commit(), appliedIndex),
                         kept.isEmpty() ? found.snapshotIndex() : kept.getLast().index());
         try {
-            SortedMap<Long, Boolean> others = learners(kept, appliedIndex, members);
+            SortedMap<Long, Boolean> others = learnerFlagsById(kept, appliedIndex, members);
             Boolean isLearner = others.remove(found.metadata().memberId());
-            List<Entry> added = changes(found, commit, isLearner, others.keySet());
+            List<Entry> added = confChangeEntries(found, commit, isLearner, others.keySet());
             found.log().append(added);
             long last = added.isEmpty() ? commit : added.getLast().index();
             HardState state = new HardState(found.state().term(), found.state().vote(), last);
@@ -83,7 +83,7 @@ public final class ForceNewCluster {
     }
 
     /** The members after applying all entries, and whether each is a learner. */
-    private static SortedMap<Long, Boolean> learners(
+    private static SortedMap<Long, Boolean> learnerFlagsById(
             List<Entry> kept, long appliedIndex, ClusterView members) throws RaftDecodeException {
         SortedMap<Long, Boolean> learners = new TreeMap<>(Long::compareUnsigned);
         members.members().forEach((id, member) -> learners.put(id, member.isLearner()));
@@ -103,27 +103,34 @@ public final class ForceNewCluster {
     }
 
     /**
+     * Builds the entries that make this member a voter and remove all others.
+     *
      * @param isLearner whether this member is a learner, which has to become a voter first; null if
      *     it is not in the cluster
      */
-    private List<Entry> changes(
+    private List<Entry> confChangeEntries(
             OpenedLog found, long commit, @Nullable Boolean isLearner, Set<Long> others) {
         long self = found.metadata().memberId();
         List<ConfChange> changes = new ArrayList<>();
         if (isLearner == null) {
             // etcd also uses this address if the database does not contain the member.
             ClusterMember member =
-                    new ClusterMember(self, "", List.of("http://localhost:2380"), List.of(), false);
+                    new ClusterMember(
+                            self,
+                            /* name= */ "",
+                            List.of("http://localhost:2380"),
+                            /* clientUrls= */ List.of(),
+                            /* isLearner= */ false);
             changes.add(
                     new ConfChange(
-                            0,
+                            /* id= */ 0,
                             ConfChangeType.ADD_NODE,
                             self,
                             Bytes.utf8(MemberJson.write(member))));
         } else if (isLearner) {
             changes.add(
                     new ConfChange(
-                            0,
+                            /* id= */ 0,
                             ConfChangeType.ADD_NODE,
                             self,
                             Bytes.utf8(MemberJson.writePromotion(self))));

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * Remembers the version that a member ran as when its cluster was downgraded.
  *
  * <p>In etcd's procedure, an operator undoes a downgrade by starting the newer program again.
- * Without this record, the member could not tell that from a move from etcd, and would keep the
- * cluster on the lower version even after {@code downgrade cancel}.
+ * Without this record, the member could not distinguish that restart from a migration from etcd to
+ * Plinth, and would keep the cluster on the lower version even after {@code downgrade cancel}.
  */
 public final class FormerVersion {
     private final MarkFile mark;
@@ -26,16 +26,18 @@ public final class FormerVersion {
     }
 
     /**
-     * The cluster version to return to, or null. A member returns by only one step, which one
-     * downgrade can undo.
+     * Returns the recorded cluster version, to which the member should return. If it is neither
+     * {@code stored} nor the next minor version above, this deletes the record and returns null:
+     * one downgrade only goes down by one minor version.
      *
-     * @param stored the version of the member's data; null makes it forget the downgrade
+     * @param stored the version of the member's data; null deletes the record
      */
     public @Nullable String restore(@Nullable CompatVersion stored) throws StartException {
         try {
             if (stored != null && mark.isSet()) {
                 String former = mark.text();
-                // The database may be older than the downgrade, which the log then applies again.
+                // The two versions are equal if the database is older than the downgrade, which the
+                // member then applies again from its log.
                 if (former.equals(stored.next().minor()) || former.equals(stored.minor())) {
                     return former + ".0";
                 }
@@ -47,7 +49,7 @@ public final class FormerVersion {
         }
     }
 
-    /** Writes the file if a downgrade has begun. Only for the apply loop. */
+    /** Writes the file if a downgrade has begun. Only the apply loop may call this. */
     public void follow(MemberVersion version) {
         CompatVersion former = version.beforeDowngrade();
         if (former == null || former == seen) {

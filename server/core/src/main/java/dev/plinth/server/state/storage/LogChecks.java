@@ -32,33 +32,34 @@ public final class LogChecks {
 
     /** If there is no log, the database must not contain any entries from one. */
     public void requireNoEntries(Path walDir) throws StartException {
-        long held = backend.consistentIndex();
-        if (held != 0) {
+        long databaseIndex = backend.consistentIndex();
+        if (databaseIndex != 0) {
             throw new StartException(
                     String.format(
                             Locale.ROOT,
                             "database file (%s) holds the log's entries up to index %d, but there is no"
                                     + " log in %s",
                             database,
-                            held,
+                            databaseIndex,
                             walDir));
         }
     }
 
     /**
-     * The log must start at or before the database's index and reach it.
+     * Throws unless the log starts at or before the database's consistent index, and ends at or
+     * after it.
      *
      * @param hadDatabase whether the database existed before this start
      * @param allowsLostLog whether to accept a log that ends too early
      */
     public void requireReach(OpenedLog found, boolean hadDatabase, boolean allowsLostLog)
             throws StartException {
-        long held = backend.consistentIndex();
+        long databaseIndex = backend.consistentIndex();
         if (!hadDatabase && found.snapshotIndex() > 0) {
             throw new DamageException(
                     "database file (%s) of the backend is missing".formatted(database));
         }
-        if (held < found.snapshotIndex()) {
+        if (databaseIndex < found.snapshotIndex()) {
             throw DamageException.ofOutdatedDatabase(
                     String.format(
                             Locale.ROOT,
@@ -66,10 +67,10 @@ public final class LogChecks {
                                     + " failed to find database snapshot file (snap: snapshot file"
                                     + " doesn't exist)",
                             database,
-                            held,
+                            databaseIndex,
                             found.snapshotIndex()));
         }
-        if (held > found.lastIndex()) {
+        if (databaseIndex > found.lastIndex()) {
             String text =
                     String.format(
                             Locale.ROOT,
@@ -80,7 +81,7 @@ public final class LogChecks {
                             found.endFile(),
                             found.endOffset(),
                             database,
-                            held);
+                            databaseIndex);
             if (!allowsLostLog) {
                 throw new DamageException(text);
             }
@@ -99,8 +100,9 @@ public final class LogChecks {
     }
 
     /**
-     * The database must know the member that owns the log, as a current or a removed one. A new
-     * database knows no members yet, and that of a new member may not have reached its addition.
+     * Throws unless the database knows the member that owns the log, as a current or a removed one.
+     * There are two exceptions: a new database knows no members yet, and a new member may not yet
+     * have applied the entry that adds it.
      */
     public void requireOwner(WalFiles files, OpenedLog found, ClusterView members)
             throws StartException {
@@ -124,14 +126,16 @@ public final class LogChecks {
     /** If a newer release has used the directory, this one must not start. */
     public void requireVersion(ClusterView members, CompatVersion compat) throws StartException {
         String cluster = members.version();
-        if (cluster != null && Versions.compare(minor(cluster), compat.clusterVersion()) > 0) {
+        if (cluster != null
+                && Versions.compare(withZeroPatch(cluster), compat.clusterVersion()) > 0) {
             throw new StartException(
                     ("invalid downgrade; server version is lower than determined cluster version"
                                     + " (server %s by --compat-version, cluster %s)")
                             .formatted(compat.minor(), cluster));
         }
         String storage = storageVersion();
-        if (storage != null && Versions.compare(minor(storage), compat.clusterVersion()) > 0) {
+        if (storage != null
+                && Versions.compare(withZeroPatch(storage), compat.clusterVersion()) > 0) {
             throw new StartException(
                     ("version \"%s\" is not supported: the database file (%s) is of storage version"
                                     + " %s, --compat-version is %s")
@@ -146,7 +150,7 @@ public final class LogChecks {
                 : new String(value, StandardCharsets.US_ASCII);
     }
 
-    private static String minor(String version) throws StartException {
+    private static String withZeroPatch(String version) throws StartException {
         String[] parts = version.split("\\.", -1);
         if (parts.length != 3) {
             throw new StartException("database: malformed version \"" + version + "\"");

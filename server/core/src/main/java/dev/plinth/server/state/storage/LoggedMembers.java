@@ -16,6 +16,8 @@ import java.util.Set;
  */
 record LoggedMembers(Set<Long> ids) {
     /**
+     * Collects the members of {@code start}, and those that the entries up to {@code index} change.
+     *
      * @param start the snapshot after which the entries begin
      */
     static LoggedMembers upTo(long index, SnapshotMark start, List<Entry> entries)
@@ -36,8 +38,9 @@ record LoggedMembers(Set<Long> ids) {
     }
 
     /**
-     * Whether a database with these members is this log's, from a time before the log's owner was
-     * added. A new member replays the history from its beginning, and can be stopped on the way.
+     * Whether a database with the members {@code inDatabase} belongs to this log, but is from a
+     * time before the log's owner was added to the cluster. That happens because a new member
+     * replays the log from its beginning, and can be stopped before it reaches its own addition.
      */
     boolean precede(long owner, Set<Long> inDatabase) {
         return !ids.contains(owner) && ids.containsAll(inDatabase);

@@ -15,10 +15,10 @@ import java.util.Locale;
  * --allow-lost-log}). The database only contains committed entries. So the log restarts after them,
  * with a snapshot mark at the database's index, like after a leader's snapshot.
  *
- * <p>This is only for a cluster with a single member, or one that is about to become that. Other
- * members rely on entries and votes that this member has acknowledged and lost, so the cluster
- * could lose acknowledged writes. The leader's first heartbeat might also name an entry that this
- * member no longer has.
+ * <p>This is only for a cluster with a single member, or for a member that is about to remove all
+ * others. In a larger cluster, the other members rely on entries and votes that this member has
+ * acknowledged and lost, so the cluster could lose acknowledged writes. The leader's first
+ * heartbeat might also name an entry that this member no longer has.
  */
 public final class LostLogRecovery {
     private final Log log;
@@ -56,7 +56,7 @@ public final class LostLogRecovery {
         HardState before = found.state();
         // Old releases of etcd do not store the term in the database.
         long term = backend.consistentTerm() > 0 ? backend.consistentTerm() : before.term();
-        HardState state = new HardState(Math.max(term, before.term()), vote(found, term), index);
+        HardState state = new HardState(Math.max(term, before.term()), voteIn(found, term), index);
         try {
             found.log().saveSnapshot(new SnapshotMetadata(members.confState(), index, term));
             found.log().saveState(state);
@@ -88,7 +88,7 @@ public final class LostLogRecovery {
      * Returns for whom the member has voted in the term. If the log has lost that, returns the
      * member itself, so that it votes for no one else in that term.
      */
-    private static long vote(OpenedLog found, long term) {
+    private static long voteIn(OpenedLog found, long term) {
         HardState before = found.state();
         return before.term() >= term && before.vote() != 0
                 ? before.vote()

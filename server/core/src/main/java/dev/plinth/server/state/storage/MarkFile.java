@@ -11,8 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
 /**
- * A file that marks a condition by its existence and contains the reason as text. One thread at a
- * time.
+ * A file that marks a condition by its existence and contains the reason as text. Not thread-safe.
  */
 public final class MarkFile {
     private static final int TEXT_BYTES_MAX = 64 << 10;
@@ -48,7 +47,8 @@ public final class MarkFile {
     }
 
     /**
-     * The mark of a member that has removed others for their repair. It contains their peer URLs.
+     * The mark of a member that has removed other members for their repair, and must add them
+     * again. It contains their peer URLs.
      */
     public static MarkFile ofOwedRepairs(Disk disk, DataDir dir) {
         return new MarkFile(disk, dir.member(), "owed-repairs");
@@ -65,8 +65,9 @@ public final class MarkFile {
     }
 
     /**
-     * The mark that keeps etcd and Plinth up to 0.4.0 from starting on the directory. They take its
-     * name for the data of a v2 proxy, and refuse to find that beside a member's.
+     * The mark that keeps etcd and Plinth up to 0.4.0 from starting on the directory. It is named
+     * {@code proxy}, so they mistake it for the directory of a v2 proxy, and they refuse to start
+     * if that exists beside {@code member}.
      */
     public static MarkFile ofOlderPrograms(Disk disk, DataDir dir) {
         return new MarkFile(disk, dir.root(), DataDir.PROXY);
@@ -76,10 +77,10 @@ public final class MarkFile {
         return disk.exists(path);
     }
 
-    /** The reason in the file: at most its first 64 KiB, and nothing if the file is empty. */
+    /** The reason in the file: at most its first 64 KiB, without surrounding white space. */
     public String text() throws IOException {
         try (Arena arena = Arena.ofConfined();
-                DiskFile file = disk.open(path, 0, OpenFlag.READ)) {
+                DiskFile file = disk.open(path, /* mode= */ 0, OpenFlag.READ)) {
             MemorySegment text = arena.allocate(Math.clamp(file.size(), 1, TEXT_BYTES_MAX));
             byte[] bytes = new byte[(int) file.pread(text, 0)];
             MemorySegment.copy(text, ValueLayout.JAVA_BYTE, 0, bytes, 0, bytes.length);
@@ -89,7 +90,7 @@ public final class MarkFile {
 
     /**
      * Creates the file. Durable on return. Replaces an existing file, because after a failed sync,
-     * that may only exist in the page cache.
+     * it may only exist in the page cache.
      */
     public void set(String reason) throws IOException {
         Path temporary = path.resolveSibling(path.getFileName() + ".tmp");

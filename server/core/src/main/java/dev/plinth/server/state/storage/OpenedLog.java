@@ -10,8 +10,8 @@ import java.util.List;
  * The content of an opened log.
  *
  * @param log the log, open for appending
- * @param snapshotIndex index of the last valid snapshot record; 0 for the one with which every log
- *     begins
+ * @param snapshotIndex index of the last valid snapshot record; 0 if there is only the empty
+ *     snapshot record with which every log begins
  * @param entries entries after the snapshot
  * @param endFile the file in which reading ended
  * @param endOffset offset in that file

@@ -10,19 +10,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Records and logs the database pages that do not match their checksums, whichever reader finds
- * them. Any thread.
+ * them. Any thread may use this class.
  */
 public final class PageDamage {
     /**
+     * The maximum number of pages to log, because a failing disk may damage any number of pages.
      * Each page is logged only once, because clients may ask for the same keys again and again.
-     * This limits their number too, because a failing disk may damage any number of pages.
      */
     private static final int LOGGED_PAGES_MAX = 1000;
 
     private final @Nullable MarkFile mark;
     private final Log log;
     private final Set<Long> logged = new HashSet<>();
-    private @Nullable String news;
+    private @Nullable String unreportedDamage;
 
     /**
      * @param mark makes the next start repair the files; null if the member does not repair itself
@@ -33,15 +33,15 @@ public final class PageDamage {
     }
 
     /**
-     * Records a damaged page. Only the log names its keys, because the reader may have no
-     * permission for all of them.
+     * Records a damaged page. The keys on the page appear only in the log and not in the error,
+     * because the client that has read the page may have no permission for some of them.
      */
     synchronized void found(DamagedPage page) {
         if (logged.size() == LOGGED_PAGES_MAX || !logged.add(page.error().page())) {
             return;
         }
         String text = String.valueOf(page.error().getMessage());
-        news = text;
+        unreportedDamage = text;
         log.error(
                 "a page of the database is damaged",
                 "error",
@@ -69,13 +69,13 @@ public final class PageDamage {
     /** Call this when another file takes the database's place, or all pages are found intact. */
     public synchronized void forget() {
         logged.clear();
-        news = null;
+        unreportedDamage = null;
     }
 
     /** Describes damage that was found since the last call; null if there is none. */
     public synchronized @Nullable String takeNews() {
-        String taken = news;
-        news = null;
+        String taken = unreportedDamage;
+        unreportedDamage = null;
         return taken;
     }
 }

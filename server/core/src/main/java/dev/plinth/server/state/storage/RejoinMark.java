@@ -4,10 +4,10 @@ import dev.plinth.walio.io.Disk;
 import java.io.IOException;
 
 /**
- * A file that marks a repair in progress. It exists from the moment when the cluster has agreed to
- * let this member rejoin with a new id until the repair has ended. After a crash, the next start
- * continues the repair. The file's name says whether the member was a voter before, and should
- * become one again. One thread at a time.
+ * A file that marks a repair in progress, in which a damaged member leaves the cluster and joins it
+ * again. It exists from the moment when the cluster has agreed to let this member rejoin with a new
+ * id until the repair has ended. After a crash, the next start continues the repair. The file's
+ * name says whether the member was a voter before, and should become one again. Not thread-safe.
  */
 public final class RejoinMark {
     private final MarkFile voter;

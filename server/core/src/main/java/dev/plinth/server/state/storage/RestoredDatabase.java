@@ -28,7 +28,10 @@ public final class RestoredDatabase {
             "clusterVersion".getBytes(StandardCharsets.US_ASCII);
     private static final byte[] DOWNGRADE = "downgrade".getBytes(StandardCharsets.US_ASCII);
 
-    /** What clients have stored, and what is needed to read it. */
+    /**
+     * The buckets with the data that clients have stored, and the metadata that is needed to read
+     * it.
+     */
     private static final List<SchemaBucket> CONTENT =
             List.of(
                     SchemaBucket.AUTH,
@@ -41,7 +44,7 @@ public final class RestoredDatabase {
     private RestoredDatabase() {}
 
     /**
-     * Replaces the members, and the position in the log.
+     * Replaces the members, and the index and term of the last applied entry.
      *
      * @param appliedIndex the last entry of the new log, which {@link RestoredMember} writes
      */
@@ -50,27 +53,30 @@ public final class RestoredDatabase {
         setMembers(change, founders, appliedIndex, RestoredMember.TERM);
     }
 
-    /** Replaces the members and the position, for a log that begins in another term. */
+    /**
+     * Replaces the members and the last applied entry, for a log whose first term is not {@link
+     * RestoredMember#TERM}.
+     */
     public static void setMembers(
             WriteTransaction change, ClusterView founders, long appliedIndex, long term) {
-        clear(change, SchemaBucket.MEMBERS_REMOVED);
-        Bucket members = clear(change, SchemaBucket.MEMBERS);
+        recreateEmpty(change, SchemaBucket.MEMBERS_REMOVED);
+        Bucket members = recreateEmpty(change, SchemaBucket.MEMBERS);
         for (ClusterMember member : founders.list()) {
             members.put(
                     MemberIds.text(member.id()).getBytes(StandardCharsets.US_ASCII),
                     MemberJson.write(member).getBytes(StandardCharsets.UTF_8));
         }
         Bucket meta = change.createBucketIfMissing(SchemaBucket.META.nameBytes());
-        meta.put(MetaKeys.consistentIndex(), number(appliedIndex));
-        meta.put(MetaKeys.term(), number(term));
+        meta.put(MetaKeys.consistentIndex(), bigEndian(appliedIndex));
+        meta.put(MetaKeys.term(), bigEndian(term));
         meta.put(
                 MetaKeys.confState(),
                 ConfStateJson.write(founders.confState()).getBytes(StandardCharsets.UTF_8));
     }
 
     /**
-     * Keeps only the keys, leases, users and roles, and sets the cluster version. What is dropped
-     * stays in the file's free pages.
+     * Keeps only the keys, leases, users and roles, and sets the cluster version. The bytes of the
+     * dropped data stay in the file's free pages.
      */
     public static void keepOnlyContent(WriteTransaction change, String clusterVersion) {
         List<byte[]> names = new ArrayList<>();
@@ -105,8 +111,8 @@ public final class RestoredDatabase {
     /**
      * Forgets the cluster's version if the member is to run as an older release. With the higher
      * version, the member would refuse to start. Without one, it determines the version anew. The
-     * bucket's other rows stay, because the list of keyspaces among them decides who may reach the
-     * store.
+     * other rows of the bucket {@code cluster} stay, because the list of keyspaces among them
+     * decides who may access the store.
      */
     public static void lowerVersion(WriteTransaction change, CompatVersion compat) {
         String version = clusterVersion(change);
@@ -127,14 +133,14 @@ public final class RestoredDatabase {
         }
     }
 
-    private static Bucket clear(WriteTransaction change, SchemaBucket bucket) {
+    private static Bucket recreateEmpty(WriteTransaction change, SchemaBucket bucket) {
         if (change.root().bucket(bucket.nameBytes()) != null) {
             change.deleteBucket(bucket.nameBytes());
         }
         return change.createBucket(bucket.nameBytes());
     }
 
-    private static byte[] number(long value) {
+    private static byte[] bigEndian(long value) {
         return ByteBuffer.allocate(Long.BYTES).putLong(value).array();
     }
 }

@@ -44,7 +44,7 @@ public final class RestoredMember {
     private RestoredMember() {}
 
     /**
-     * Writes both durably.
+     * Writes the log and the snapshot file durably.
      *
      * @param snapshots directory for the snapshot file; must exist
      * @param log directory for the log; must not contain one
@@ -88,8 +88,8 @@ public final class RestoredMember {
                 new SnapshotMetadata(founders.confState(), founders.members().size(), TERM);
         try (WriteAheadLog wal = WriteAheadLog.create(disk, clock, log, owner.encode(), options)) {
             WalEntryLog entries = new WalEntryLog(wal, form);
-            entries.append(additions(founders, form));
-            // As in etcd, the first member has this member's vote.
+            entries.append(entriesThatAdd(founders, form));
+            // As in etcd, the hard state records a vote for the member with the lowest ID.
             entries.saveState(new HardState(TERM, founders.members().firstKey(), metadata.index()));
             entries.sync();
             Bytes content = Bytes.utf8(V2Store.write(founders));
@@ -149,28 +149,29 @@ public final class RestoredMember {
             if (founders.members().isEmpty()) {
                 return;
             }
-            List<Entry> first = additions(founders, form);
+            List<Entry> first = entriesThatAdd(founders, form);
             byte[] request =
                     EntryWriter.encode(
                             InternalRaftRequest.CLUSTER_VERSION_SET_FIELD_NUMBER,
                             ClusterVersionSetRequest.newBuilder()
                                     .setVer(version.clusterVersion())
                                     .build(),
+                            // Any request ID will do, except 0, which the applier rejects.
                             RequestHeader.newBuilder().setID(1).build());
             first.add(Entry.of(TERM, first.size() + 1L, EntryType.NORMAL, Bytes.wrap(request)));
             WalEntryLog entries = new WalEntryLog(wal, form);
             entries.append(first);
-            entries.saveState(new HardState(TERM, 0, first.size()));
+            entries.saveState(new HardState(TERM, /* vote= */ 0, first.size()));
             entries.sync();
         }
     }
 
-    private static List<Entry> additions(ClusterView founders, WireForm form) {
+    private static List<Entry> entriesThatAdd(ClusterView founders, WireForm form) {
         List<Entry> entries = new ArrayList<>();
         for (ClusterMember member : founders.list()) {
             ConfChange change =
                     new ConfChange(
-                            0,
+                            /* id= */ 0,
                             ConfChangeType.ADD_NODE,
                             member.id(),
                             Bytes.utf8(MemberJson.write(member)));

@@ -28,6 +28,7 @@ import java.util.zip.CRC32C;
  *
  * <pre>
  *  TERM-INDEX.snap   (both 16 hex digits)
+ *  its content, a protobuf message (tag in hex, then the field):
  *  08 crc            crc32c of the data, varint
  *  12 length data    raftpb.Snapshot: membership as V2-store JSON, metadata
  * </pre>
@@ -90,7 +91,7 @@ public final class SnapFiles implements LogTruncator.SnapshotFiles {
         try (DiskFile file =
                         disk.open(
                                 temporary,
-                                // As in etcd. The file only describes the members.
+                                // Readable by all, as in etcd. The file only describes the members.
                                 0644,
                                 OpenFlag.WRITE,
                                 OpenFlag.CREATE,

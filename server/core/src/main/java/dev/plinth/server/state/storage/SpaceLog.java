@@ -12,8 +12,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Logs compactions and defragmentations with the sizes of the database, in etcd's words: runbooks
- * take their durations and gains from these lines.
+ * Logs compactions and defragmentations with the sizes of the database, with the same messages as
+ * etcd, because operators read the durations and the freed space from these lines.
  */
 public final class SpaceLog implements Compactor.Observer {
     private final Supplier<Backend> backend;
@@ -42,7 +42,7 @@ public final class SpaceLog implements Compactor.Observer {
         log.info(
                 "finished scheduled compaction",
                 Sizes.of(backend.get())
-                        .after(
+                        .logFields(
                                 "compact-revision", hash.revision(),
                                 "took", GoDuration.format(clock.monotonicNanos() - begunNanos),
                                 "number-of-keys-compacted",
@@ -66,8 +66,8 @@ public final class SpaceLog implements Compactor.Observer {
             return new Sizes(backend.sizeBytes(), backend.sizeInUseBytes());
         }
 
-        /** The fields of a line: the given ones, then these sizes. */
-        Object[] after(Object... fields) {
+        /** Returns the names and values for a log line: the given ones, followed by these sizes. */
+        Object[] logFields(Object... fields) {
             Object[] own = {
                 "current-db-size-bytes",
                 bytes,
@@ -82,18 +82,19 @@ public final class SpaceLog implements Compactor.Observer {
         }
     }
 
-    /** Returns the sizes for {@link #defragmented}. */
+    /** Logs the start of a defragmentation. Returns the sizes to pass to {@link #defragmented}. */
     public static Sizes defragmenting(Backend backend, Log log) {
         Sizes before = Sizes.of(backend);
-        log.info("defragmenting", before.after());
+        log.info("defragmenting", before.logFields());
         return before;
     }
 
+    /** Logs the end of a defragmentation that has taken {@code nanos}. */
     public static void defragmented(Backend backend, Sizes before, long nanos, Log log) {
         Sizes now = Sizes.of(backend);
         log.info(
                 "finished defragmenting directory",
-                now.after(
+                now.logFields(
                         "took",
                         GoDuration.format(nanos),
                         "current-db-size-bytes-diff",

@@ -67,6 +67,7 @@ public final class StateReplacement implements SnapshotInstaller {
                 snapshot.index(),
                 "incoming-leader-snapshot-term",
                 snapshot.metadata().term());
+        // Pending compactions refer to the old database.
         readers.store().compactor().clear();
         // The old database's last checkpoints no longer say which log entries the member needs.
         old.onCheckpoint(_ -> {});
@@ -99,8 +100,8 @@ public final class StateReplacement implements SnapshotInstaller {
     }
 
     /**
-     * Closes the old file once no response reads from it. The file has no name any more, but only
-     * this frees its disk space.
+     * Closes the old file once no response reads from it. The new file has taken its name, but its
+     * disk space is only freed when it is closed.
      */
     private void close(Backend old) {
         for (int attempt = 0; attempt < CLOSE_ATTEMPTS_MAX; attempt++) {
@@ -108,7 +109,8 @@ public final class StateReplacement implements SnapshotInstaller {
                 // Waits for the responses that still read the old state.
                 readers.store().awaitReplaced();
                 slot.closeReplaced(old);
-                // Frees the memory of the old index, which other reads could use until now.
+                // The second call frees the memory of the old key index, which other reads could
+                // use until now.
                 readers.store().awaitReplaced();
                 return;
             } catch (InterruptedException e) {

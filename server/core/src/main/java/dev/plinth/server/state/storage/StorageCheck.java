@@ -15,9 +15,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * Checks the storage below the member's directories, and reports the findings in the log and the
- * metrics. The start does this before it writes anything there. With {@code --strict-storage}, a
- * finding of level "error" prevents the start.
+ * Checks the file systems and devices that hold the member's directories, and reports the findings
+ * in the log and the metrics. A starting member does this before it writes anything there. With
+ * {@code --strict-storage}, a finding of level "error" prevents the start.
  */
 public final class StorageCheck {
     private final SystemView system;
@@ -45,7 +45,7 @@ public final class StorageCheck {
     }
 
     /**
-     * Checks the data directory, and the log's if it is separate.
+     * Checks the data directory, and the directory of the write-ahead log if it is separate.
      *
      * @throws StartException in strict mode, if a finding could cause data loss
      */

@@ -19,7 +19,10 @@ import org.jspecify.annotations.Nullable;
  * <p>The apply loop calls {@link #follow}; any thread may call {@link #current}.
  */
 public final class StorageVersionMonitor {
-    /** The cluster version until the members have agreed on their lowest common one. */
+    /**
+     * The placeholder that is the cluster version until the members have agreed on their lowest
+     * common one.
+     */
     private static final String UNDECIDED = "3.0.0";
 
     private final Supplier<Backend> backend;
@@ -50,10 +53,10 @@ public final class StorageVersionMonitor {
             return;
         }
         seenClusterVersion = cluster;
-        boolean isWritten =
+        boolean needsField =
                 CompatVersion.ofCluster(cluster) != CompatVersion.V3_5
                         && compat != CompatVersion.V3_5;
-        StorageVersion wanted = isWritten ? parse(cluster) : StorageVersion.V3_5;
+        StorageVersion wanted = needsField ? parse(cluster) : StorageVersion.V3_5;
         if (wanted.equals(current)) {
             return;
         }
@@ -64,9 +67,10 @@ public final class StorageVersionMonitor {
                 "storage-version",
                 String.valueOf(current));
         Backend database = backend.get();
+        // This write is not part of a log entry.
         database.beginMaintenance();
         try {
-            if (isWritten) {
+            if (needsField) {
                 database.put(
                         SchemaBucket.META,
                         MetaKeys.storageVersion(),
@@ -81,7 +85,7 @@ public final class StorageVersionMonitor {
         log.info("updated storage version", "new-storage-version", wanted.toString());
     }
 
-    /** Reads the version again, after a leader's snapshot. Only for the apply loop. */
+    /** Reads the version again, after a leader's snapshot. Only the apply loop may call this. */
     void reload() {
         seenClusterVersion = null;
         current = stored();

@@ -12,8 +12,9 @@ import java.nio.file.Path;
 import java.util.Comparator;
 
 /**
- * Looks for data of the V2 API in a member's files. etcd has it only in its last snapshot and the
- * entries after that, also those that the database counts as applied.
+ * Looks for data of the V2 API in a member's files. etcd keeps such data only in its last snapshot
+ * file and in the log entries after it, never in the database. So this also checks entries that the
+ * database counts as applied.
  */
 public final class V2Check {
     private V2Check() {}
@@ -41,8 +42,8 @@ public final class V2Check {
     }
 
     /**
-     * Checks the newest snapshot file. One that is newer than the log's snapshot mark does not
-     * count.
+     * Checks the newest snapshot file whose index is at most {@code markedIndex}, the index of the
+     * last snapshot that the log has recorded.
      */
     private static void checkLastSnapshot(V2Data v2, Disk disk, Path folder, long markedIndex)
             throws IOException {

@@ -12,8 +12,8 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Writes raft's entries to the write-ahead log, which only handles bytes. Only for the log writer's
- * thread, except for {@link #releaseTo} and {@link #wal}.
+ * Writes raft's entries to the write-ahead log, which only handles bytes. Only the log writer's
+ * thread may call its methods, except for {@link #releaseTo} and {@link #wal}.
  */
 public final class WalEntryLog implements EntryLog {
     private final WriteAheadLog wal;
@@ -37,6 +37,7 @@ public final class WalEntryLog implements EntryLog {
     public void append(List<Entry> entries) throws IOException {
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
+            // A contiguous entry already has its header and its data encoded in one array.
             if (entry.isContiguous()) {
                 Bytes whole = entry.encoded();
                 wal.appendEntry(entry.index(), whole.array(), whole.offset(), whole.length());

@@ -26,7 +26,10 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Creates or opens a member's log. */
+/**
+ * Creates or opens a member's write-ahead log. A <em>snapshot mark</em> is a record in that log
+ * that says where a restart begins to read it.
+ */
 public final class WalFiles {
     private final Disk disk;
     private final Clock clock;
@@ -56,6 +59,7 @@ public final class WalFiles {
         this.log = log;
     }
 
+    /** The encoding of raft's messages that this etcd version uses. */
     public static WireForm form(CompatVersion compat) {
         return compat == CompatVersion.V3_7 ? WireForm.V3_7 : WireForm.V3_5;
     }
@@ -66,8 +70,9 @@ public final class WalFiles {
     }
 
     /**
-     * Creates the log of a member of a new cluster. It only exists once it contains the founders:
-     * without them, a restarted member would wait for a leader forever.
+     * Creates the log of a member of a new cluster. The log only appears on disk with its first
+     * commit, which contains the entries that add the founding members. Without those, a restarted
+     * member would wait for a leader forever.
      */
     public OpenedLog createForFounder(WalMetadata metadata) throws StartException {
         return create(metadata, WriteAheadLog::createAtFirstCommit);
@@ -83,24 +88,25 @@ public final class WalFiles {
         try {
             WriteAheadLog wal =
                     creation.create(disk, clock, dir.wal(), metadata.encode(), options());
-            tellWritePath(wal);
+            logWritePath(wal);
             return new OpenedLog(
                     new WalEntryLog(wal, form),
                     metadata,
-                    0,
-                    0,
+                    /* snapshotIndex= */ 0,
+                    /* snapshotTerm= */ 0,
                     HardState.EMPTY,
                     List.of(),
                     dir.wal(),
-                    0);
+                    /* endOffset= */ 0);
         } catch (IOException e) {
             throw new StartException("failed to create WAL: " + e.getMessage(), e);
         }
     }
 
     /**
-     * Index of the snapshot from which a start would begin; 0 for the beginning of the log. No
-     * power loss changes the result afterwards, so the caller may install that snapshot.
+     * Returns the index of the last snapshot mark, at which a start would begin; 0 for the
+     * beginning of the log. This also syncs the mark, so that a power loss cannot change the
+     * result, and the caller may install that snapshot.
      */
     public long beginning() throws StartException {
         SnapshotMark mark = lastMark();
@@ -136,13 +142,14 @@ public final class WalFiles {
      * @param requiredIndex the last entry in the database, which the log must reach
      */
     public OpenedLog open(long requiredIndex) throws StartException {
-        return open(requiredIndex, null);
+        return open(requiredIndex, /* closed= */ null);
     }
 
     /**
-     * Opens the log like the method above, but faster after a take-over.
+     * Opens the log like {@link #open(long)}, but faster if this process takes over from an old one
+     * that has just closed the log.
      *
-     * @param closed what the process that has just closed the log says about it, if there is one
+     * @param closed the old process's description of the log; null if there is no such process
      */
     public OpenedLog open(long requiredIndex, @Nullable ClosedLog closed) throws StartException {
         try {
@@ -150,13 +157,13 @@ public final class WalFiles {
                     openWal(config.storage().allowsLostLog() ? 0 : requiredIndex, closed);
             SnapshotMark from = wal.replay().snapshot();
             try {
-                tellWritePath(wal);
+                logWritePath(wal);
                 repeatMark(wal, from);
                 OpenedLog found = found(wal, from);
                 wal.forgetReplay();
                 return found;
             } catch (IOException | RaftDecodeException | StartException | RuntimeException e) {
-                closeAfter(wal, e);
+                closeAfterFailure(wal, e);
                 throw e;
             }
         } catch (IOException e) {
@@ -207,7 +214,7 @@ public final class WalFiles {
     }
 
     /** Releases the files' locks, so that a repair or another start in this process can begin. */
-    private static void closeAfter(WriteAheadLog wal, Exception failure) {
+    private static void closeAfterFailure(WriteAheadLog wal, Exception failure) {
         try {
             wal.close();
         } catch (IOException | RuntimeException e) {
@@ -215,6 +222,7 @@ public final class WalFiles {
         }
     }
 
+    /** Decodes the entries and the hard state that were read while the log was opened. */
     private OpenedLog found(WriteAheadLog wal, SnapshotMark from)
             throws RaftDecodeException, StartException {
         Replay replay = wal.replay();
@@ -244,7 +252,7 @@ public final class WalFiles {
         return path.equals("auto") ? options : options.withWritePath(WritePath.of(path));
     }
 
-    private void tellWritePath(WriteAheadLog wal) {
+    private void logWritePath(WriteAheadLog wal) {
         log.info(
                 "selected the write path for the write-ahead log",
                 "path",

@@ -8,10 +8,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * The owner of a log: {@code etcdserverpb.Metadata}, the first record after the crc.
+ * The member that owns a write-ahead log. It is stored as {@code etcdserverpb.Metadata}, in the
+ * first record after the log's CRC record.
  *
  * <pre>
- *  08 member-id 10 cluster-id      both varints, always written
+ *  08 member-id 10 cluster-id      tags in hex; both ids are varints, always written
  * </pre>
  */
 public record WalMetadata(long memberId, long clusterId) {

@@ -1,7 +1,7 @@
 /**
  * A member's files: the data directory, the log's segments, the database and its replacement by a
- * leader's snapshot, the checks that they belong together, and the creation of files for a restored
- * or forced member.
+ * leader's snapshot, the checks that they belong together, and the creation of files for a member
+ * that is restored from a snapshot or started with {@code --force-new-cluster}.
  *
  * <p>{@link dev.plinth.server.state.storage.DataDir} knows the directories, {@link
  * dev.plinth.server.state.storage.WalFiles} opens the log, and {@link

@@ -15,16 +15,24 @@ import java.util.function.ToLongFunction;
 /**
  * Keeps the durations of the last ten minutes' calls and the causes of the slow ones, and makes a
  * {@link SlowCallReport} from them. The data is kept in slices of five seconds, each of a bounded
- * size. One thread at a time.
+ * size. A {@link Verdict} describes one slow call, and its weight says for how many calls it
+ * stands. Not thread-safe.
  */
 @SuppressWarnings("EnumOrdinal") // only indexes arrays in memory
 final class CallHistory {
     static final long SLICE_NANOS = TimeUnit.SECONDS.toNanos(5);
     static final int VERDICTS_PER_SLICE_MAX = 64;
 
-    private static final double SLOWEST = 0.01;
+    /** The report explains the slowest 1 % of the calls. */
+    private static final double REPORTED_SHARE = 0.01;
+
+    /**
+     * A row of the report mentions an activity if its share of the row's calls is at least this
+     * much above its share of the time.
+     */
     private static final double MENTIONED_SHARE = 0.25;
-    private static final double MILLI = 1e6;
+
+    private static final double NANOS_PER_MILLI = 1e6;
 
     private static final class Slice {
         final long beginNanos;
@@ -32,13 +40,15 @@ final class CallHistory {
         final Durations durations = new Durations();
         final List<Verdict> verdicts = new ArrayList<>();
 
-        /**
-         * The time in which there were calls. For each {@link Activity}, the two arrays have the
-         * part of that time in which a call would have met it, and how long it ran.
-         */
+        /** The total length of the periods in which there were calls. */
         long busyNanos;
 
+        /**
+         * For each {@link Activity}, the part of the busy time in which a call would have met it.
+         */
         final long[] presentNanos = new long[Activity.values().length];
+
+        /** For each {@link Activity}, how long it ran during the busy time. */
         final long[] activeNanos = new long[Activity.values().length];
 
         Slice(long beginNanos) {
@@ -81,6 +91,7 @@ final class CallHistory {
         }
     }
 
+    /** Merges verdicts in the list until it is within the limit of a slice. */
     private static void thin(List<Verdict> verdicts) {
         verdicts.sort(Comparator.comparing(Verdict::cause).thenComparingLong(Verdict::nanos));
         while (verdicts.size() > VERDICTS_PER_SLICE_MAX) {
@@ -98,8 +109,10 @@ final class CallHistory {
         for (int i = 0; i + 1 < verdicts.size(); i++) {
             Verdict a = verdicts.get(i);
             Verdict b = verdicts.get(i + 1);
-            long blur = b.nanos() / (a.meanwhile().equals(b.meanwhile()) ? 64 : 4);
-            double loss = (double) (b.nanos() - a.nanos() + blur) * (a.weight() + b.weight());
+            // A merge also loses the activities of one call, so it costs more if they differ. The
+            // cost grows with the duration, which keeps the longest calls apart.
+            long penalty = b.nanos() / (a.meanwhile().equals(b.meanwhile()) ? 64 : 4);
+            double loss = (double) (b.nanos() - a.nanos() + penalty) * (a.weight() + b.weight());
             if (a.cause() == b.cause() && loss < leastLoss) {
                 best = i;
                 leastLoss = loss;
@@ -108,10 +121,13 @@ final class CallHistory {
         Verdict faster = verdicts.get(best);
         Verdict slower = verdicts.remove(best + 1);
         Verdict kept = faster.weight() > slower.weight() ? faster : slower;
-        verdicts.set(best, kept.times(faster.weight() + slower.weight()));
+        verdicts.set(best, kept.withWeight(faster.weight() + slower.weight()));
     }
 
-    /** Reports the slices that reach into the last seconds, which may be a longer period. */
+    /**
+     * Reports on the last {@code seconds} seconds. Only whole slices count, so the report may cover
+     * a longer period.
+     */
     SlowCallReport report(int seconds, long nowNanos) {
         Slice sum = new Slice(Math.max(startNanos, nowNanos - TimeUnit.SECONDS.toNanos(seconds)));
         long beginNanos = sum.beginNanos;
@@ -127,22 +143,23 @@ final class CallHistory {
                 }
             }
         }
-        long p99 = sum.durations.slowestNanos(SLOWEST);
+        long p99 = sum.durations.slowestNanos(REPORTED_SHARE);
         sum.verdicts.sort(Comparator.comparingLong(Verdict::nanos).reversed());
         List<Verdict> slowest = new ArrayList<>();
-        double left = SLOWEST * sum.durations.count();
+        // Take the longest verdicts until their weights add up to the reported share of all calls.
+        double left = REPORTED_SHARE * sum.durations.count();
         for (Verdict verdict : sum.verdicts) {
             if (left > 0 && verdict.nanos() >= p99) {
-                slowest.add(verdict.times((int) Math.min(verdict.weight(), Math.ceil(left))));
+                slowest.add(verdict.withWeight((int) Math.min(verdict.weight(), Math.ceil(left))));
                 left -= verdict.weight();
             }
         }
         return new SlowCallReport(
                 TimeUnit.NANOSECONDS.toSeconds(nowNanos - beginNanos),
                 Math.round(sum.durations.count()),
-                sum.durations.slowestNanos(0.5) / MILLI,
-                p99 / MILLI,
-                sum.durations.slowestNanos(0) / MILLI,
+                sum.durations.slowestNanos(/* share= */ 0.5) / NANOS_PER_MILLI,
+                p99 / NANOS_PER_MILLI,
+                sum.durations.slowestNanos(/* share= */ 0) / NANOS_PER_MILLI,
                 slowest.size(),
                 causes(slowest, sum),
                 overlaps(slowest, sum));
@@ -151,22 +168,24 @@ final class CallHistory {
     private static List<Row> causes(List<Verdict> slowest, Slice sum) {
         List<Row> rows = new ArrayList<>();
         for (Cause cause : Cause.values()) {
-            List<Verdict> own = slowest.stream().filter(call -> call.cause() == cause).toList();
-            if (own.isEmpty()) {
+            List<Verdict> callsWithCause =
+                    slowest.stream().filter(call -> call.cause() == cause).toList();
+            if (callsWithCause.isEmpty()) {
                 continue;
             }
             List<Share> meanwhile = new ArrayList<>();
             for (Activity activity : Activity.values()) {
-                if (share(own, activity) - sum.shareOfTime(activity) >= MENTIONED_SHARE) {
-                    meanwhile.add(new Share(activity.text, share(own, activity)));
+                if (share(callsWithCause, activity) - sum.shareOfTime(activity)
+                        >= MENTIONED_SHARE) {
+                    meanwhile.add(new Share(activity.text, share(callsWithCause, activity)));
                 }
             }
             rows.add(
                     new Row(
                             cause.text(),
-                            weight(own) / weight(slowest),
-                            medianMillis(own, Verdict::nanos),
-                            medianMillis(own, Verdict::causeNanos),
+                            weight(callsWithCause) / weight(slowest),
+                            medianMillis(callsWithCause, Verdict::nanos),
+                            medianMillis(callsWithCause, Verdict::causeNanos),
                             meanwhile,
                             cause.remedy()));
         }
@@ -188,10 +207,13 @@ final class CallHistory {
                                 activity.isSampled));
             }
         }
+        // The activity whose share of the slow calls is furthest above its share of the time comes
+        // first.
         rows.sort(Comparator.comparingDouble(row -> row.shareOfTime() - row.share()));
         return rows;
     }
 
+    /** Returns the share of the calls, by weight, that the activity overlapped. */
     private static double share(List<Verdict> calls, Activity activity) {
         return weight(calls.stream().filter(call -> call.meanwhile().contains(activity)).toList())
                 / Math.max(1, weight(calls));
@@ -206,7 +228,7 @@ final class CallHistory {
         for (Verdict call : calls.stream().sorted(Comparator.comparingLong(nanos)).toList()) {
             left -= call.weight();
             if (left <= 0) {
-                return nanos.applyAsLong(call) / MILLI;
+                return nanos.applyAsLong(call) / NANOS_PER_MILLI;
             }
         }
         return 0;

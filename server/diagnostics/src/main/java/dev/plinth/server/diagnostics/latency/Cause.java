@@ -1,7 +1,11 @@
 package dev.plinth.server.diagnostics.latency;
 
-/** Where a call's time went: one of its stages, or something that has stopped all of them. */
+/**
+ * The reason why a call was slow: one of its stages, or something that has stopped all threads of
+ * the member. Each cause has a text and a remedy, which are shown to the operator.
+ */
 public enum Cause {
+    // The stages of a write.
     ADMISSION(
             "receiving and checking the request",
             "Look for large requests and slow clients with plinth ctl top --sort in."),
@@ -19,10 +23,12 @@ public enum Cause {
     APPLY(
             "applying and responding",
             "Look for large transactions and deletes with plinth ctl top."),
+    // The stages of a read.
     ROUND("confirming the read with a majority", Remedies.OTHERS),
     READ_QUEUE("waiting for apply, memory or a thread to read", Remedies.LOAD),
     LOOKUP("reading keys", Remedies.LISTS),
     RESPONSE("sending the response", Remedies.LISTS),
+    // Causes that are not stages.
     COLLECTION("garbage collection", "Look for large requests with plinth ctl top --sort bytes."),
     THROTTLING("probably the CPU limit", "Raise the member's CPU limit, or remove it."),
     STEAL("probably time stolen by the host", "Move the member to a machine with dedicated cores."),

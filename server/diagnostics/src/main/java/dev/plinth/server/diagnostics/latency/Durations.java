@@ -2,26 +2,34 @@ package dev.plinth.server.diagnostics.latency;
 
 /**
  * A histogram of the durations of calls. Its buckets grow exponentially: each doubling of the time
- * has eight of them. One thread at a time.
+ * has eight of them. Not thread-safe.
  */
 final class Durations {
     /** The first bucket ends at 4 µs, and the last one begins at about a minute. */
     static final int BUCKETS = 176;
 
+    /** Durations are counted in units of 2^12 ns, which is about 4 µs. */
     private static final int UNIT_BITS = 12;
+
     private static final int STEP_BITS = 3;
 
     /** How many buckets a doubling has. */
     static final int STEPS = 1 << STEP_BITS;
 
+    /** The number of calls in each bucket. {@link #fadeTo} makes them fractional. */
     private final float[] counts = new float[BUCKETS];
 
+    /**
+     * Returns the bucket of a duration. The position of its highest bit selects the doubling, and
+     * the next three bits select the bucket within it.
+     */
     static int bucket(long nanos) {
         long units = Math.max(0, nanos) >> UNIT_BITS;
         int shift = Math.max(0, Long.SIZE - 1 - STEP_BITS - Long.numberOfLeadingZeros(units));
         return Math.min(BUCKETS - 1, shift * STEPS + (int) (units >> shift));
     }
 
+    /** Returns the shortest duration that falls into a bucket. */
     private static long lowestNanos(int bucket) {
         int shift = Math.max(0, bucket / STEPS - 1);
         return (long) (bucket - shift * STEPS) << shift << UNIT_BITS;
@@ -38,10 +46,11 @@ final class Durations {
     }
 
     /**
-     * Scales all counts down to this total at most, so that older calls weigh less than new ones.
+     * Scales all counts down until their total is at most {@code totalMax}, so that the calls so
+     * far weigh less than those that are added later.
      */
-    void fadeTo(double count) {
-        float factor = (float) Math.min(1, count / Math.max(1, count()));
+    void fadeTo(double totalMax) {
+        float factor = (float) Math.min(1, totalMax / Math.max(1, count()));
         for (int i = 0; i < BUCKETS; i++) {
             counts[i] *= factor;
         }
@@ -56,8 +65,9 @@ final class Durations {
     }
 
     /**
-     * The time that the slowest {@code share} of the calls have at least taken, so 0.01 gives the
-     * p99; 0 without calls.
+     * Returns the duration that the slowest {@code share} of the calls have at least taken, rounded
+     * down to the start of its bucket. So 0.01 gives the p99, and 0 gives the maximum. Returns 0 if
+     * there are no calls.
      */
     long slowestNanos(double share) {
         double left = share * count();

@@ -14,12 +14,15 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Reads how long Linux has kept this process from running, and how long its compilers ran. That
- * takes about a dozen small files. What cannot be read counts as 0. One thread at a time.
+ * Reads how long Linux has kept this process from running, and how long its compilers ran. The
+ * counters are in about a dozen small files below {@code /proc} and {@code /sys}. A counter that
+ * cannot be read counts as 0. Not thread-safe.
  */
 final class KernelCounters {
+    /** The prefixes of the names of the threads that work on requests. */
     private static final List<String> REQUEST_THREADS =
             List.of("socket-", "raft-loop", "wal-writer", "apply-loop", "read-");
+
     private static final List<String> COMPILERS = List.of("C1 Compiler", "C2 Compiler");
 
     /** The unit of {@code /proc/stat}. */
@@ -27,13 +30,18 @@ final class KernelCounters {
 
     private static final int STEAL_COLUMN = 7;
 
-    /** A number in a file: the one in this column after the label. */
+    /**
+     * A time counter in a file. It is the word number {@code column}, counted from 0, after the
+     * first {@code label}. With an empty label, the words are counted from the start of the file.
+     */
     private static final class Counter {
         final Activity activity;
         final File file;
         final String label;
         final int column;
         final long unitNanos;
+
+        /** The value at the last reading; -1 if there is none. */
         long last = -1;
 
         Counter(Activity activity, Path file, String label, int column, long unitNanos) {
@@ -59,21 +67,22 @@ final class KernelCounters {
 
     /** Looks for new threads and CPU limits, whose counters are read from then on. */
     void search() {
-        Path tasks = root.resolve("proc/self/task");
-        String[] ids = tasks.toFile().list();
+        Path tasksFolder = root.resolve("proc/self/task");
+        String[] ids = tasksFolder.toFile().list();
         Set<String> threads = ids == null ? Set.of() : Set.copyOf(List.of(ids));
         for (String id : knownThreads) {
             if (!threads.contains(id)) {
-                counters.remove(tasks.resolve(id));
+                counters.remove(tasksFolder.resolve(id));
             }
         }
         for (String id : threads) {
             if (!knownThreads.contains(id)) {
-                addThread(tasks.resolve(id));
+                addThread(tasksFolder.resolve(id));
             }
         }
         knownThreads = threads;
-        for (String line : head(root.resolve("proc/self/cgroup").toFile()).split("\n", -1)) {
+        // Each line is "id:controllers:path". The line for cgroup v2 names no controllers.
+        for (String line : readHead(root.resolve("proc/self/cgroup").toFile()).split("\n", -1)) {
             String[] parts = line.split(":", 3);
             if (parts.length == 3 && parts[1].isEmpty()) {
                 addLimits(root.resolve("sys/fs/cgroup"), parts[2]);
@@ -83,10 +92,20 @@ final class KernelCounters {
         }
         Path stat = root.resolve("proc/stat");
         if (!counters.containsKey(stat)) {
-            // The mean of all processors, as the sum of a large machine would explain anything.
-            String online = head(root.resolve("sys/devices/system/cpu/online").toFile());
-            int last = Math.max(online.lastIndexOf('-'), online.lastIndexOf(','));
-            long processors = Math.max(0, number(online.substring(last + 1), "", 0)) + 1;
+            // /proc/stat sums the stolen time of all processors. Use the mean, because on a large
+            // machine the sum would be long enough to be blamed for any slow call. The file
+            // "online" lists the processors, as in "0-3,6-7", so its last number plus one is taken
+            // as their count.
+            String online = readHead(root.resolve("sys/devices/system/cpu/online").toFile());
+            int lastSeparator = Math.max(online.lastIndexOf('-'), online.lastIndexOf(','));
+            long processors =
+                    Math.max(
+                                    0,
+                                    parseNumber(
+                                            online.substring(lastSeparator + 1),
+                                            /* label= */ "",
+                                            /* column= */ 0))
+                            + 1;
             counters.put(
                     stat,
                     new Counter(
@@ -95,13 +114,27 @@ final class KernelCounters {
     }
 
     private void addThread(Path thread) {
-        String name = head(thread.resolve("comm").toFile());
+        String name = readHead(thread.resolve("comm").toFile());
         // This file has the time on a core, and then the time in the queue for one.
         Path times = thread.resolve("schedstat");
         if (startsWithAny(name, REQUEST_THREADS)) {
-            counters.put(thread, new Counter(Activity.CORE_WAIT, times, "", 1, 1));
+            counters.put(
+                    thread,
+                    new Counter(
+                            Activity.CORE_WAIT,
+                            times,
+                            /* label= */ "",
+                            /* column= */ 1,
+                            /* unitNanos= */ 1));
         } else if (startsWithAny(name, COMPILERS)) {
-            counters.put(thread, new Counter(Activity.COMPILATION, times, "", 0, 1));
+            counters.put(
+                    thread,
+                    new Counter(
+                            Activity.COMPILATION,
+                            times,
+                            /* label= */ "",
+                            /* column= */ 0,
+                            /* unitNanos= */ 1));
         }
     }
 
@@ -123,21 +156,45 @@ final class KernelCounters {
                 at != null && at.startsWith(top);
                 at = at.getParent()) {
             Path stat = at.resolve("cpu.stat");
-            if (number(head(at.resolve("cpu.max").toFile()), "", 0) > 0) {
+            // cgroup v2 has the limit in cpu.max, and v1 in cpu.cfs_quota_us.
+            if (parseNumber(
+                            readHead(at.resolve("cpu.max").toFile()),
+                            /* label= */ "",
+                            /* column= */ 0)
+                    > 0) {
                 counters.putIfAbsent(
-                        at, new Counter(Activity.THROTTLING, stat, "throttled_usec ", 0, 1000));
-            } else if (number(head(at.resolve("cpu.cfs_quota_us").toFile()), "", 0) > 0) {
+                        at,
+                        new Counter(
+                                Activity.THROTTLING,
+                                stat,
+                                "throttled_usec ",
+                                /* column= */ 0,
+                                /* unitNanos= */ 1000));
+            } else if (parseNumber(
+                            readHead(at.resolve("cpu.cfs_quota_us").toFile()),
+                            /* label= */ "",
+                            /* column= */ 0)
+                    > 0) {
                 counters.putIfAbsent(
-                        at, new Counter(Activity.THROTTLING, stat, "throttled_time ", 0, 1));
+                        at,
+                        new Counter(
+                                Activity.THROTTLING,
+                                stat,
+                                "throttled_time ",
+                                /* column= */ 0,
+                                /* unitNanos= */ 1));
             }
         }
     }
 
-    /** The nanoseconds of each activity since the last call. */
+    /**
+     * Reads all counters, and returns for each activity by how many nanoseconds its counters have
+     * grown since this method last ran.
+     */
     Map<Activity, Long> growth() {
         Map<Activity, Long> sums = new EnumMap<>(Activity.class);
         for (Counter counter : counters.values()) {
-            long now = number(head(counter.file), counter.label, counter.column);
+            long now = parseNumber(readHead(counter.file), counter.label, counter.column);
             if (counter.last >= 0 && now > counter.last) {
                 long nanos = (now - counter.last) * counter.unitNanos;
                 sums.put(counter.activity, sums.getOrDefault(counter.activity, 0L) + nanos);
@@ -148,7 +205,7 @@ final class KernelCounters {
     }
 
     /** Parses the number in a column after the label. Returns -1 if there is no such number. */
-    private static long number(String text, String label, int column) {
+    private static long parseNumber(String text, String label, int column) {
         int at = text.indexOf(label);
         int end = at < 0 ? -1 : text.indexOf('\n', at);
         if (end < 0) {
@@ -172,7 +229,7 @@ final class KernelCounters {
     }
 
     /** The beginning of a file; empty if it cannot be read. */
-    private String head(File file) {
+    private String readHead(File file) {
         try (InputStream in = new FileInputStream(file)) {
             return new String(buffer, 0, Math.max(0, in.read(buffer)), ISO_8859_1);
         } catch (IOException _) {

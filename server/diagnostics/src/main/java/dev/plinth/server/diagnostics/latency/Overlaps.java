@@ -17,42 +17,50 @@ import java.util.StringJoiner;
  * Finds which background activities, such as a garbage collection or a checkpoint, overlapped a
  * slow call, and decides on the call's cause. That is usually its longest stage. An overlap is no
  * proof, so an activity only becomes the cause if it stops all threads, and lasted for a third of
- * the call. Any thread.
+ * the call. Any thread may use this class.
+ *
+ * <p>Each activity has a <em>track</em>, a ring of its recent time spans. For a <em>sampled</em>
+ * activity, only its total time between two readings of a counter is known.
  */
 final class Overlaps {
     /**
-     * A slow call, as it is kept.
+     * The result of examining one slow call.
      *
-     * @param causeNanos the part of its time that the cause accounts for
-     * @param weight for how many calls it stands
+     * @param nanos the duration of the call
+     * @param causeNanos the part of the duration that the cause accounts for
+     * @param meanwhile the activities that overlapped the call
+     * @param weight for how many calls this one stands, since not every slow call is kept
      */
     record Verdict(long nanos, Cause cause, long causeNanos, Set<Activity> meanwhile, int weight) {
-        Verdict times(int newWeight) {
+        Verdict withWeight(int newWeight) {
             return new Verdict(nanos, cause, causeNanos, meanwhile, newWeight);
         }
     }
 
-    private static final int CAUSE_PARTS = 3;
+    /** An activity can only be the cause if it lasted for more than a third of the call. */
+    private static final int CAUSE_DIVISOR = 3;
 
     /** An activity is only mentioned if it lasted for more than a tenth of the call. */
-    private static final int MENTION_PARTS = 10;
+    private static final int MENTION_DIVISOR = 10;
 
     /**
      * A sampled activity only counts if it took more than a fiftieth of the time between two
      * samples.
      */
-    private static final int SAMPLE_PARTS = 50;
+    private static final int SAMPLE_DIVISOR = 50;
 
     /** A timer that is this late shows a stall, which may have begun before the timer was due. */
     private static final long STALL_NANOS = 50_000_000;
 
+    /** A track that this class creates has room for about 2^8 spans. */
     private static final int TRACK_BITS = 8;
 
     private final Map<Activity, SpanRing> tracks = new EnumMap<>(Activity.class);
 
     /**
-     * The delays of the recorder's own timer. They show stalls like {@link Timeline#lateTicks},
-     * which a cluster's only member does not have.
+     * The delays of {@link SlowCallRecord#turn}, which a timer runs once a second. They show
+     * stalls, as {@link Timeline#lateTicks} does. They are needed because the only member of a
+     * cluster records no late ticks.
      */
     final SpanRing lateTurns = new SpanRing(TRACK_BITS);
 
@@ -67,19 +75,26 @@ final class Overlaps {
         }
     }
 
-    /** For a sampled activity, a span is the time between two samples, with its sum as value. */
+    /**
+     * Returns the track of an activity. If the activity is sampled, each span is the interval
+     * between two samples, and its value says for how many nanoseconds the activity ran in it.
+     */
     SpanRing track(Activity activity) {
         return Objects.requireNonNull(tracks.get(activity));
     }
 
-    /** How long an activity ran in a period; if it is sampled, in the intervals that touch it. */
+    /**
+     * Returns how long an activity ran in a period. If it is sampled, every interval that overlaps
+     * the period counts in full.
+     */
     long nanos(Activity activity, long fromNanos, long toNanos) {
         if (!activity.isSampled) {
             long nanos = track(activity).nanosWithin(fromNanos, toNanos);
             if (activity != Activity.STALL) {
                 return nanos;
             }
-            // A turn that is due counts as late from its first moment.
+            // The span of a turn begins as soon as the turn is due, so ignore the ordinary short
+            // delays.
             long late = lateTurns.nanosWithin(fromNanos, toNanos);
             return Math.max(nanos, late < Timeline.LATE_NANOS ? 0 : late);
         }
@@ -90,14 +105,17 @@ final class Overlaps {
         return sum;
     }
 
-    /** For how much of a period a call would have met an activity. */
+    /**
+     * Returns for how much of a period a call would have met an activity. A sampled activity counts
+     * as present during the whole of each interval in which it was significant.
+     */
     long presentNanos(Activity activity, long fromNanos, long toNanos) {
         if (!activity.isSampled) {
             return nanos(activity, fromNanos, toNanos);
         }
         long nanos = 0;
         for (Span interval : track(activity).between(fromNanos, toNanos)) {
-            if (interval.value() > (interval.endNanos() - interval.beginNanos()) / SAMPLE_PARTS) {
+            if (interval.value() > (interval.endNanos() - interval.beginNanos()) / SAMPLE_DIVISOR) {
                 nanos += interval.nanosWithin(fromNanos, toNanos);
             }
         }
@@ -108,12 +126,12 @@ final class Overlaps {
     Verdict judge(Stages call, int weight) {
         Set<Activity> meanwhile = EnumSet.noneOf(Activity.class);
         for (Activity activity : Activity.values()) {
-            if (nanos(activity, call) > call.totalNanos() / MENTION_PARTS
+            if (nanos(activity, call) > call.totalNanos() / MENTION_DIVISOR
                     && presentNanos(activity, call.startNanos, call.endNanos) > 0) {
                 meanwhile.add(activity);
             }
         }
-        long enough = call.totalNanos() / CAUSE_PARTS;
+        long enough = call.totalNanos() / CAUSE_DIVISOR;
         Cause cause = call.longest();
         long nanos = call.nanos(cause);
         if (nanos(Activity.COLLECTION, call) > enough) {
@@ -126,7 +144,8 @@ final class Overlaps {
             cause = nanos(Activity.STEAL, call) > enough ? Cause.STEAL : Cause.STALL;
             nanos = nanos(cause == Cause.STEAL ? Activity.STEAL : Activity.STALL, call);
         }
-        // A sample covers more time than the call.
+        // The time of a sampled activity may exceed that of the call, because it covers whole
+        // intervals.
         long causeNanos = Math.min(nanos, call.totalNanos());
         return new Verdict(call.totalNanos(), cause, causeNanos, meanwhile, weight);
     }
@@ -135,10 +154,16 @@ final class Overlaps {
         return nanos(activity, call.startNanos, call.endNanos);
     }
 
+    /**
+     * Whether a late timer shows that the member may have stood still for more than {@code
+     * enoughNanos} of the call.
+     */
     private boolean isStalled(Stages call, long enoughNanos) {
         for (SpanRing timer : List.of(track(Activity.STALL), lateTurns)) {
             for (Span late : timer.between(call.startNanos, call.endNanos)) {
                 long seen = late.nanosWithin(call.startNanos, call.endNanos);
+                // The value of the span is the period of the timer. A long stall may have begun
+                // that much earlier than the timer was due.
                 long unseen = seen < STALL_NANOS ? 0 : late.value();
                 if (seen >= Timeline.LATE_NANOS && unseen > enoughNanos - seen) {
                     return true;
@@ -155,6 +180,7 @@ final class Overlaps {
     String describe(Stages call) {
         Verdict verdict = judge(call, 1);
         List<Cause> stages = new ArrayList<>(List.of(Cause.values()));
+        // Leave out the stages that took at most 1 % of the call.
         stages.removeIf(stage -> call.nanos(stage) <= call.totalNanos() / 100);
         stages.sort(Comparator.comparingLong(stage -> -call.nanos(stage)));
         StringJoiner spent =

@@ -1,17 +1,17 @@
 package dev.plinth.server.diagnostics.latency;
 
-/** Asks the kernel and the JVM what has delayed this process. One thread at a time. */
+/** Asks the kernel and the JVM what has delayed this process. Not thread-safe. */
 interface Probes {
     /**
-     * Adds what has happened since the last sample.
+     * Records in {@code into} what has happened since the last sample.
      *
-     * @param isLeisurely whether no call waits for this thread
+     * @param isInBackground whether no call waits for this thread, so that slow work is allowed
      */
-    void sample(Overlaps into, long nowNanos, boolean isLeisurely);
+    void sample(Overlaps into, long nowNanos, boolean isInBackground);
 
     /**
-     * Notes the last pause of the garbage collector, if the next one may come before the next
-     * sample.
+     * Records the latest pause of the garbage collector in {@code into}, if pauses are frequent.
+     * The JVM reports only the last pause, so the next one could replace it before the next sample.
      */
     void catchPause(Overlaps into);
 }

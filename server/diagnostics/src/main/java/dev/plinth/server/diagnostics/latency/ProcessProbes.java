@@ -12,63 +12,69 @@ import java.util.Map;
 
 /**
  * Reads what has delayed this process from the JVM's management beans and from {@link
- * KernelCounters}. None of that needs a safepoint. The classes are loaded by the first sample that
- * no call waits for, so that neither a start nor a call is delayed.
+ * KernelCounters}. None of that needs a safepoint. The first sample in the background loads the
+ * classes of the beans, so that this delays neither the start of the member nor a call.
  *
  * <p>The JVM tells only each collector's last pause, to the millisecond.
  */
 final class ProcessProbes implements Probes {
-    private static final long MILLI = 1_000_000;
-    private static final long SEARCH_NANOS = 10_000 * MILLI;
+    private static final long NANOS_PER_MILLI = 1_000_000;
+
+    /** How often to look for new threads and CPU limits. */
+    private static final long SEARCH_INTERVAL_NANOS = 10_000 * NANOS_PER_MILLI;
+
     private static final int OFFSET_READINGS = 3;
 
     private final KernelCounters kernel = new KernelCounters(Path.of("/"));
     private final List<GarbageCollectorMXBean> collectors = new ArrayList<>();
-    private long[] collections = new long[0];
+    private long[] seenCollectionCounts = new long[0];
 
     /**
      * The monotonic time minus the wall time, taken early because the wall clock may be set later.
      */
     private final long wallOffsetNanos;
 
-    /** The monotonic time from which the collectors count. */
+    /** The monotonic time of the JVM's start, from which the collectors count their times. */
     private long originNanos;
 
-    private boolean isReady;
+    private boolean hasFoundCollectors;
     private long sampledNanos;
     private long searchedNanos;
     private long pausesSinceSample;
     private boolean arePausesFrequent;
 
     ProcessProbes(Clock clock) {
-        // A thread that loses its core between the two readings gets too small a difference.
+        // If the thread loses its core between reading the two clocks, the difference is too small.
+        // So take the largest of several.
         long offset = Long.MIN_VALUE;
         for (int i = 0; i < OFFSET_READINGS; i++) {
-            offset = Math.max(offset, clock.monotonicNanos() - clock.wallMillis() * MILLI);
+            offset =
+                    Math.max(offset, clock.monotonicNanos() - clock.wallMillis() * NANOS_PER_MILLI);
         }
         this.wallOffsetNanos = offset;
     }
 
     @Override
-    public void sample(Overlaps into, long nowNanos, boolean isLeisurely) {
-        if (isLeisurely && (!isReady || nowNanos - searchedNanos >= SEARCH_NANOS)) {
+    public void sample(Overlaps into, long nowNanos, boolean isInBackground) {
+        if (isInBackground
+                && (!hasFoundCollectors || nowNanos - searchedNanos >= SEARCH_INTERVAL_NANOS)) {
             searchedNanos = nowNanos;
             kernel.search();
         }
-        if (!isReady) {
-            if (!isLeisurely) {
+        if (!hasFoundCollectors) {
+            if (!isInBackground) {
                 return;
             }
             findCollectors();
             sampledNanos = nowNanos;
-            isReady = true;
+            hasFoundCollectors = true;
         }
         for (Map.Entry<Activity, Long> grown : kernel.growth().entrySet()) {
             into.track(grown.getKey()).add(grown.getValue(), sampledNanos, nowNanos);
         }
         sampledNanos = nowNanos;
         notePauses(into);
-        if (isLeisurely) {
+        if (isInBackground) {
             arePausesFrequent = pausesSinceSample > 1;
             pausesSinceSample = 0;
         }
@@ -76,17 +82,19 @@ final class ProcessProbes implements Probes {
 
     private void findCollectors() {
         for (var bean : ManagementFactory.getGarbageCollectorMXBeans()) {
-            // The cycles of ZGC and Shenandoah run beside the program.
-            if (bean instanceof GarbageCollectorMXBean own && !bean.getName().endsWith("Cycles")) {
-                collectors.add(own);
+            // ZGC and Shenandoah also have beans for their cycles, which do not pause the program.
+            if (bean instanceof GarbageCollectorMXBean collector
+                    && !bean.getName().endsWith("Cycles")) {
+                collectors.add(collector);
             }
         }
-        collections = new long[collectors.size()];
-        // Half a millisecond makes up for the rounding of the three times.
+        seenCollectionCounts = new long[collectors.size()];
+        // Add half a millisecond, because the wall clock, the start time and the times of the
+        // pauses are only known in whole milliseconds.
         originNanos =
                 wallOffsetNanos
-                        + ManagementFactory.getRuntimeMXBean().getStartTime() * MILLI
-                        + MILLI / 2;
+                        + ManagementFactory.getRuntimeMXBean().getStartTime() * NANOS_PER_MILLI
+                        + NANOS_PER_MILLI / 2;
     }
 
     @Override
@@ -96,19 +104,25 @@ final class ProcessProbes implements Probes {
         }
     }
 
+    /**
+     * Records the last pause of each collector that has run again. The pauses are sorted by their
+     * ends, because the track needs them in that order.
+     */
     private void notePauses(Overlaps into) {
         List<Span> pauses = new ArrayList<>();
-        for (int i = 0; i < collections.length; i++) {
+        for (int i = 0; i < seenCollectionCounts.length; i++) {
             long count = collectors.get(i).getCollectionCount();
-            GcInfo last = count == collections[i] ? null : collectors.get(i).getLastGcInfo();
+            GcInfo last =
+                    count == seenCollectionCounts[i] ? null : collectors.get(i).getLastGcInfo();
             if (last != null) {
-                pausesSinceSample += last.getId() - collections[i];
-                collections[i] = last.getId();
+                // The ID of a collection is the number of collections so far.
+                pausesSinceSample += last.getId() - seenCollectionCounts[i];
+                seenCollectionCounts[i] = last.getId();
                 Span pause =
                         new Span(
-                                0,
-                                originNanos + last.getStartTime() * MILLI,
-                                originNanos + last.getEndTime() * MILLI);
+                                /* value= */ 0,
+                                originNanos + last.getStartTime() * NANOS_PER_MILLI,
+                                originNanos + last.getEndTime() * NANOS_PER_MILLI);
                 int at = 0;
                 while (at < pauses.size() && pauses.get(at).endNanos() < pause.endNanos()) {
                     at++;
@@ -117,7 +131,8 @@ final class ProcessProbes implements Probes {
             }
         }
         for (Span pause : pauses) {
-            into.track(Activity.COLLECTION).add(0, pause.beginNanos(), pause.endNanos());
+            into.track(Activity.COLLECTION)
+                    .add(/* value= */ 0, pause.beginNanos(), pause.endNanos());
         }
     }
 }

@@ -17,18 +17,19 @@ import java.util.concurrent.locks.ReentrantLock;
  * Finds and keeps the causes of a member's slowest calls, for {@code plinth ctl doctor} and the
  * log.
  *
- * <p>A fast call costs one increment. One among the slowest 3 % of the recent ones also has its
- * stages looked up, after its response, while the time line still has them. The rest is done once a
- * second, in {@link #turn}. A thread that serves calls never waits for the lock.
+ * <p>A fast call only increments a counter. A call among the slowest 3 % of the recent ones may
+ * also be <em>picked</em>: right after its response, while the {@link Timeline} still has the data,
+ * its time is split into stages. All other work is done once a second, in {@link #turn}. A thread
+ * that serves calls never waits for the lock.
  */
 public final class SlowCallRecord implements SlowCallRecorder {
     /** The pause between two turns. */
     public static final long TURN_NANOS = 1_000_000_000L;
 
     /**
-     * After this many picks in a turn, only every second slow call is picked, and so on. Calls
-     * whose durations differ by a factor of two are counted separately, so that rare long calls are
-     * not lost among the others.
+     * After this many picks in a turn, only every second slow call is picked. After as many more,
+     * only every fourth is, and so on. Calls whose durations differ by a factor of two are counted
+     * separately, so that rare long calls are not lost among the others.
      */
     static final int PICKS_PER_STEP = 16;
 
@@ -41,9 +42,10 @@ public final class SlowCallRecord implements SlowCallRecorder {
     /** How many earlier calls count for that threshold, beside those of the last turn. */
     private static final int REMEMBERED_CALLS = 200;
 
-    /** How often the lines of the log may ask for a fresh sample. */
+    /** {@link #explain} only takes a new sample if the last one is at least this old. */
     private static final long SAMPLE_GAP_NANOS = 50_000_000;
 
+    /** A picked call, which stands for {@code weight} slow calls. */
     private record Pick(Stages stages, int weight) {}
 
     private final Timeline timeline;
@@ -51,12 +53,21 @@ public final class SlowCallRecord implements SlowCallRecorder {
     private final Clock clock;
     private final Log log;
     private final Overlaps overlaps;
+
+    /**
+     * The number of calls since the last {@link #collect}, for each bucket of {@link Durations}.
+     */
     private final AtomicIntegerArray counts = new AtomicIntegerArray(Durations.BUCKETS);
+
+    /**
+     * The number of slow calls since the last {@link #collect}, for each doubling of the duration.
+     */
     private final AtomicIntegerArray slowCounts =
             new AtomicIntegerArray(Durations.BUCKETS / Durations.STEPS);
+
     private final Queue<Pick> picks = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean hasFailed = new AtomicBoolean();
-    private volatile long slowNanos;
+    private volatile long slowThresholdNanos;
 
     /** Guards the probes, and the fields below. */
     private final ReentrantLock lock = new ReentrantLock();
@@ -68,7 +79,7 @@ public final class SlowCallRecord implements SlowCallRecorder {
     private long dueNanos;
     private boolean hasTurned;
 
-    /** A record for a member in this process. */
+    /** Creates a record that samples the counters of this process. */
     public SlowCallRecord(Timeline timeline, Clock clock, Log log) {
         this(timeline, new ProcessProbes(clock), clock, log);
     }
@@ -87,14 +98,19 @@ public final class SlowCallRecord implements SlowCallRecorder {
     @Override
     public void ended(long start, long begun, long found, long end, boolean isOk) {
         counts.incrementAndGet(Durations.bucket(end - start));
-        if (end - start >= slowNanos) {
+        if (end - start >= slowThresholdNanos) {
             pick(start, begun, found, end, isOk);
         }
     }
 
+    /**
+     * Picks a slow call, or skips it, as {@link #PICKS_PER_STEP} describes. {@link
+     * SlowCallRecorder} explains the times.
+     */
     private void pick(long start, long begun, long found, long end, boolean isOk) {
         int number = slowCounts.getAndIncrement(Durations.bucket(end - start) / Durations.STEPS);
         int weight = Integer.highestOneBit(number / PICKS_PER_STEP + 1);
+        // The weight is only 0 or less if the counter has overflowed.
         if (weight <= 0 || number % weight != 0) {
             return;
         }
@@ -108,7 +124,7 @@ public final class SlowCallRecord implements SlowCallRecorder {
                 }
             }
         } catch (RuntimeException fault) {
-            failed(fault);
+            logFirstFault(fault);
         }
     }
 
@@ -120,7 +136,7 @@ public final class SlowCallRecord implements SlowCallRecorder {
                 try {
                     if (end - sampledNanos >= SAMPLE_GAP_NANOS) {
                         sampledNanos = clock.monotonicNanos();
-                        probes.sample(overlaps, sampledNanos, /* isLeisurely= */ false);
+                        probes.sample(overlaps, sampledNanos, /* isInBackground= */ false);
                     }
                 } finally {
                     lock.unlock();
@@ -128,7 +144,7 @@ public final class SlowCallRecord implements SlowCallRecorder {
             }
             return overlaps.describe(stages);
         } catch (RuntimeException fault) {
-            failed(fault);
+            logFirstFault(fault);
             return Cause.UNEXPLAINED.text();
         }
     }
@@ -137,24 +153,28 @@ public final class SlowCallRecord implements SlowCallRecorder {
      * Logs the first fault instead of throwing it. The caller may be the apply loop, which an
      * exception would stop.
      */
-    private void failed(RuntimeException fault) {
+    private void logFirstFault(RuntimeException fault) {
         if (!hasFailed.getAndSet(true)) {
             log.error("cannot examine a slow call", fault);
         }
     }
 
-    /** Call this {@link #TURN_NANOS} after the last turn has ended. A delay counts as a stall. */
+    /**
+     * Examines the calls that have ended since the last turn. Call this {@link #TURN_NANOS} after
+     * that turn has ended. A delay counts as a stall of the member.
+     */
     public void turn() {
         long now = clock.monotonicNanos();
         lock.lock();
         try {
+            // A span in lateTurns began when this turn was due. Keep it only if the turn is late.
             if (hasTurned && now - dueNanos >= Timeline.LATE_NANOS) {
-                overlaps.lateTurns.end(TURN_NANOS, now);
+                overlaps.lateTurns.end(/* value= */ TURN_NANOS, now);
             }
             overlaps.lateTurns.cancel();
             collect();
         } catch (RuntimeException fault) {
-            failed(fault);
+            logFirstFault(fault);
         } finally {
             hasTurned = true;
             dueNanos = clock.monotonicNanos() + TURN_NANOS;
@@ -163,7 +183,10 @@ public final class SlowCallRecord implements SlowCallRecorder {
         }
     }
 
-    /** The slowest calls of the last seconds. Not for a thread that calls wait for. */
+    /**
+     * Reports the slowest calls of the last {@code seconds} seconds. This waits for the lock, so do
+     * not call it on a thread that serves calls.
+     */
     public SlowCallReport report(int seconds) {
         lock.lock();
         try {
@@ -174,6 +197,10 @@ public final class SlowCallRecord implements SlowCallRecorder {
         }
     }
 
+    /**
+     * Takes a sample, finds the causes of the picked calls, and moves them and the counts into the
+     * history.
+     */
     private void collect() {
         Durations fresh = new Durations();
         for (int i = 0; i < Durations.BUCKETS; i++) {
@@ -191,10 +218,11 @@ public final class SlowCallRecord implements SlowCallRecorder {
         long fromNanos = collectedNanos;
         collectedNanos = clock.monotonicNanos();
         boolean isIdle = fresh.count() == 0 && picked.isEmpty();
-        // An idle member samples seldom, only to have a start for the next call's interval.
+        // An idle member samples seldom, only so that the interval in which the next call falls is
+        // not too long.
         if (!isIdle || !hasTurned || collectedNanos - sampledNanos >= CallHistory.SLICE_NANOS) {
             sampledNanos = collectedNanos;
-            probes.sample(overlaps, sampledNanos, /* isLeisurely= */ true);
+            probes.sample(overlaps, sampledNanos, /* isInBackground= */ true);
         }
         if (isIdle) {
             return;
@@ -204,19 +232,19 @@ public final class SlowCallRecord implements SlowCallRecorder {
             verdicts.add(overlaps.judge(pick.stages(), pick.weight()));
         }
         history.add(fromNanos, collectedNanos, fresh, verdicts, overlaps);
-        adaptLimit(fresh);
+        adaptThreshold(fresh);
     }
 
     /**
      * Adapts the threshold from which a call counts as slow. It falls at once and rises slowly, so
      * that one bad second does not hide the slow calls of the next seconds.
      */
-    private void adaptLimit(Durations fresh) {
+    private void adaptThreshold(Durations fresh) {
         recent.fadeTo(REMEMBERED_CALLS);
         recent.add(fresh);
         long next =
                 Math.min(recent.slowestNanos(EXAMINED_SHARE), fresh.slowestNanos(EXAMINED_SHARE));
-        long before = slowNanos;
-        slowNanos = before == 0 ? next : Math.min(next, before + before / 2);
+        long before = slowThresholdNanos;
+        slowThresholdNanos = before == 0 ? next : Math.min(next, before + before / 2);
     }
 }

@@ -3,14 +3,14 @@ package dev.plinth.server.diagnostics.latency;
 import java.util.List;
 
 /**
- * The slowest 1 % of the reads and writes that one member has served lately. Shares are between 0
- * and 1. Percentiles and the longest time are up to an eighth too low.
+ * A report on the slowest 1 % of the reads and writes that one member has served lately. Shares are
+ * between 0 and 1. Percentiles and the longest time are up to an eighth too low.
  *
- * @param seconds the period
- * @param calls how many there were in all
- * @param examined how many of the slowest the shares are taken from
- * @param causes each call has one; the most frequent first
- * @param overlaps what else happened; a call may have several
+ * @param seconds the length of the period that the report covers
+ * @param calls the number of all calls in that period, fast or slow
+ * @param examined the number of recorded slow calls from which the shares are computed
+ * @param causes one row for each cause, the most frequent first; each slow call has one cause
+ * @param overlaps the background activities of the period; a call may have met several
  */
 public record SlowCallReport(
         long seconds,
@@ -21,6 +21,7 @@ public record SlowCallReport(
         int examined,
         List<Row> causes,
         List<Overlap> overlaps) {
+    /** The default length of a report's period. The next two constants are its limits. */
     public static final int DEFAULT_SECONDS = 300;
 
     public static final int SECONDS_MIN = 10;
@@ -30,7 +31,8 @@ public record SlowCallReport(
     /**
      * The slow calls with one cause.
      *
-     * @param callMillis the median of their times
+     * @param share their share of all slow calls
+     * @param callMillis the median of their durations
      * @param causeMillis the median of the parts that the cause accounts for
      * @param meanwhile the activities whose share of these calls is at least 25 percentage points
      *     above their share of the time

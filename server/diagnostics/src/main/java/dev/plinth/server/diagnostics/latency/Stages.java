@@ -10,10 +10,11 @@ import org.jspecify.annotations.Nullable;
  * The time of one slow call, split into stages that add up to it. The stages are reconstructed from
  * the {@link Timeline} when the call ends.
  *
- * <p>A call does not know the index of its log entry. But a write gets its result while its batch
- * is applied, so it is in the last batch that began before its end. We follow the first entries of
- * that batch which came after the proposal. For a write that failed, we follow the next entries as
- * far as they got.
+ * <p>A write does not know the index of its log entry. But it gets its result while its batch is
+ * applied, so its entry is in the last batch whose applying began before the call ended. The first
+ * entries of that batch which were appended after the proposal stand in for the write's own entry.
+ * For a write that failed, the first entries after the proposal stand in for it, as far as they
+ * got.
  */
 @SuppressWarnings("EnumOrdinal") // only indexes an array in memory
 final class Stages {
@@ -23,7 +24,7 @@ final class Stages {
     final long endNanos;
     private final long[] nanos = new long[CAUSES.length];
 
-    /** The stages so far end here. */
+    /** The time up to which the call has been assigned to stages. */
     private long reachedNanos;
 
     private Stages(long startNanos, long endNanos) {
@@ -33,7 +34,7 @@ final class Stages {
     }
 
     /**
-     * Splits a call that has just ended.
+     * Splits a call that has just ended. All times are monotonic nanoseconds.
      *
      * @param begun when a write was proposed, or a read could look at the keys; 0 if it did not get
      *     that far
@@ -42,11 +43,11 @@ final class Stages {
     static Stages of(Timeline line, long start, long begun, long found, long end, boolean isOk) {
         Stages stages = new Stages(start, end);
         if (found != 0) {
-            stages.read(line, begun, found);
+            stages.splitRead(line, begun, found);
         } else if (begun != 0) {
-            stages.write(line, begun, isOk);
+            stages.splitWrite(line, begun, isOk);
         }
-        stages.until(end, Cause.UNEXPLAINED);
+        stages.extendStage(end, Cause.UNEXPLAINED);
         return stages;
     }
 
@@ -66,24 +67,27 @@ final class Stages {
         return longest;
     }
 
-    private void read(Timeline line, long begun, long found) {
+    private void splitRead(Timeline line, long begun, long found) {
+        // A round is the exchange in which a majority confirms a linearizable read. If the timeline
+        // has already dropped rounds of that time, the wait cannot be explained.
         if (!line.rounds().reaches(startNanos)) {
-            until(begun, Cause.UNEXPLAINED);
+            extendStage(begun, Cause.UNEXPLAINED);
         }
         // A round that began earlier cannot confirm this read.
         for (Span round : line.rounds().between(startNanos, begun)) {
             if (round.beginNanos() >= startNanos && round.endNanos() <= begun) {
-                until(round.endNanos(), Cause.ROUND);
+                extendStage(round.endNanos(), Cause.ROUND);
                 break;
             }
         }
-        until(begun, Cause.READ_QUEUE);
-        until(found, Cause.LOOKUP);
-        until(endNanos, Cause.RESPONSE);
+        extendStage(begun, Cause.READ_QUEUE);
+        extendStage(found, Cause.LOOKUP);
+        extendStage(endNanos, Cause.RESPONSE);
     }
 
-    private void write(Timeline line, long proposed, boolean isOk) {
-        until(proposed, Cause.ADMISSION);
+    private void splitWrite(Timeline line, long proposed, boolean isOk) {
+        extendStage(proposed, Cause.ADMISSION);
+        // If a track has already dropped spans since the proposal, the rest stays unexplained.
         for (SpanRing track :
                 List.of(
                         line.appended(),
@@ -96,52 +100,62 @@ final class Stages {
             }
         }
         if (!isOk) {
-            follow(line, 0);
+            follow(line, /* index= */ 0);
             return;
         }
+        // The value of each span is the first index of the batch.
         List<Span> batches = line.applying().between(proposed, endNanos);
         if (!batches.isEmpty() && follow(line, batches.getLast().value())) {
-            until(batches.getLast().beginNanos(), Cause.APPLY_QUEUE);
-            until(endNanos, Cause.APPLY);
+            extendStage(batches.getLast().beginNanos(), Cause.APPLY_QUEUE);
+            extendStage(endNanos, Cause.APPLY);
         }
     }
 
     /**
-     * Follows the next entries from this index on, until they are stored and committed.
+     * Assigns the stages in which entries were appended, written to the log and committed. It
+     * follows the next append that reaches {@code index}. The value of each span that it reads is
+     * the last log index that the span covers.
      *
      * @param index 0 if it is not known
-     * @return whether they got that far
+     * @return whether the entries were committed before the call ended
      */
     private boolean follow(Timeline line, long index) {
-        Span own = first(line.appended(), reachedNanos, index);
-        Span sent = first(line.received(), reachedNanos, index);
-        boolean isOwn = own != null && (sent == null || own.endNanos() <= sent.endNanos());
-        Span append = isOwn ? own : sent;
+        Span appendedAsLeader = firstReaching(line.appended(), reachedNanos, index);
+        Span receivedFromLeader = firstReaching(line.received(), reachedNanos, index);
+        boolean isLeader =
+                appendedAsLeader != null
+                        && (receivedFromLeader == null
+                                || appendedAsLeader.endNanos() <= receivedFromLeader.endNanos());
+        Span append = isLeader ? appendedAsLeader : receivedFromLeader;
         if (append == null) {
-            until(endNanos, index == 0 ? Cause.LEADER : Cause.UNEXPLAINED);
+            extendStage(endNanos, index == 0 ? Cause.LEADER : Cause.UNEXPLAINED);
             return false;
         }
-        until(append.endNanos(), isOwn ? Cause.BATCH : Cause.LEADER);
+        extendStage(append.endNanos(), isLeader ? Cause.BATCH : Cause.LEADER);
         // Earlier writes count too, since the entries had to wait for them.
         for (Span write : line.written().between(reachedNanos, endNanos)) {
-            until(write.beginNanos(), Cause.LOG_WRITER);
-            until(write.endNanos(), Cause.LOG_SYNC);
+            extendStage(write.beginNanos(), Cause.LOG_WRITER);
+            extendStage(write.endNanos(), Cause.LOG_SYNC);
             if (write.value() >= append.value()) {
-                Span stored = first(line.stored(), append.endNanos(), append.value());
-                until(stored == null ? endNanos : stored.endNanos(), Cause.RAFT_QUEUE);
+                Span stored = firstReaching(line.stored(), append.endNanos(), append.value());
+                extendStage(stored == null ? endNanos : stored.endNanos(), Cause.RAFT_QUEUE);
                 Span commit =
-                        first(
+                        firstReaching(
                                 line.committed(),
                                 append.endNanos(),
                                 index == 0 ? append.value() : index);
-                until(commit == null ? endNanos : commit.endNanos(), Cause.MEMBERS);
+                extendStage(commit == null ? endNanos : commit.endNanos(), Cause.MEMBERS);
                 return commit != null;
             }
         }
         return false;
     }
 
-    private @Nullable Span first(SpanRing track, long fromNanos, long index) {
+    /**
+     * Returns the first span between {@code fromNanos} and the call's end whose value is at least
+     * {@code index}; null if there is none.
+     */
+    private @Nullable Span firstReaching(SpanRing track, long fromNanos, long index) {
         for (Span span : track.between(fromNanos, endNanos)) {
             if (span.value() >= index) {
                 return span;
@@ -150,8 +164,10 @@ final class Stages {
         return null;
     }
 
-    /** Assigns the time from the end of the previous stage up to this moment to a stage. */
-    private void until(long timeNanos, Cause stage) {
+    /**
+     * Assigns the time from the end of the previous stage up to {@code timeNanos} to {@code stage}.
+     */
+    private void extendStage(long timeNanos, Cause stage) {
         long next = Math.clamp(timeNanos, reachedNanos, endNanos);
         nanos[stage.ordinal()] += next - reachedNanos;
         reachedNanos = next;

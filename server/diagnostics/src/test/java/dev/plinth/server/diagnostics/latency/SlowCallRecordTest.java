@@ -29,7 +29,7 @@ class SlowCallRecordTest {
                     line,
                     new Probes() {
                         @Override
-                        public void sample(Overlaps into, long nowNanos, boolean isLeisurely) {
+                        public void sample(Overlaps into, long nowNanos, boolean isInBackground) {
                             samples++;
                             nextSample.accept(into);
                             nextSample = _ -> {};

@@ -34,7 +34,8 @@ import java.util.function.Supplier;
 
 /**
  * One replica's part of the {@link SharedNetwork}: its raft transport, its transfers of snapshots,
- * and its HTTP paths on the peer port, below {@code /plinth/keyspaces/CLUSTER-ID}. Any thread.
+ * and its HTTP paths on the peer port, below {@code /plinth/keyspaces/CLUSTER-ID}. Any thread may
+ * use it.
  */
 final class AttachedReplica
         implements ReplicaNetwork.Attachment, PeerRouter.Endpoint, LinkedReplica.Snapshots {
@@ -51,8 +52,8 @@ final class AttachedReplica
      * What all replicas share.
      *
      * @param sending runs the transfers of snapshots to other members
-     * @param receiving writes those that arrive. If it shared a limit with {@code sending}, two
-     *     members could wait for each other
+     * @param receiving writes the snapshots that arrive. If it shared a limit with {@code sending},
+     *     two members could wait for each other
      */
     record Shared(
             Links links,
@@ -83,13 +84,13 @@ final class AttachedReplica
                                 parts.receiver(),
                                 this,
                                 parts.log());
-        this.sending = surroundings(parts, shared.sending());
+        this.sending = newPeerContext(parts, shared.sending());
         this.snapshots =
                 new SnapshotEndpoint(
-                        surroundings(parts, shared.receiving()), transport.gate(), files);
+                        newPeerContext(parts, shared.receiving()), transport.gate(), files);
     }
 
-    private PeerContext surroundings(Parts parts, Executor threads) {
+    private PeerContext newPeerContext(Parts parts, Executor threads) {
         PeerDialer dialer =
                 shared.dialer()
                         .under(KeyspacePaths.PREFIX + MemberIds.text(parts.self().clusterId()));
@@ -140,6 +141,10 @@ final class AttachedReplica
         transport.setAwaited(isAwaited);
     }
 
+    /**
+     * Starts to send a snapshot to the replica on the member {@code memberId}. Returns false if the
+     * transfer cannot start.
+     */
     @Override
     public boolean offer(Message message, long memberId) {
         ClusterMember member = shared.members().get().members().get(memberId);
@@ -162,7 +167,10 @@ final class AttachedReplica
         }
     }
 
-    /** Handles a request whose prefix was skipped. */
+    /**
+     * Handles a request for this replica. The caller has removed the prefix and the cluster ID from
+     * its path.
+     */
     @Override
     public RequestBody begin(PeerExchange exchange) {
         PeerRoute route = PeerRoute.of(exchange.path());

@@ -12,14 +12,15 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Keeps the transfers of snapshots away from a replica's files once it has stopped. Their threads
- * outlive the replica, and its directory may already belong to its successor. Any thread.
+ * Keeps the transfers of snapshots away from a replica's files once it has stopped. The transfers'
+ * threads outlive the replica, and its directory may already belong to a new replica. Any thread
+ * may use it.
  */
 final class GuardedFiles implements SnapshotSource, SnapshotSink {
     private final SnapshotSource source;
     private final SnapshotSink sink;
 
-    // Guarded by this.
+    // Guarded by this. The threads that are using the files now.
     private final Set<Thread> users = new HashSet<>();
     private boolean isClosed;
 
@@ -70,6 +71,7 @@ final class GuardedFiles implements SnapshotSource, SnapshotSink {
         }
     }
 
+    /** Pins a snapshot. This thread counts as a user of the files until it closes the result. */
     @Override
     public PinnedSnapshot pin(Message message) throws IOException {
         enter();

@@ -7,8 +7,8 @@ import dev.plinth.server.replication.peer.http.RequestBody;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serves {@link PeerRoute#KEYSPACES}. Without a {@link SharedNetwork}, it responds like a member
- * that knows no keyspaces.
+ * Serves {@link PeerRoute#KEYSPACES} on the peer port, by passing each request to the {@link
+ * SharedNetwork}. While there is none, it responds with 404, like a member that knows no keyspaces.
  */
 public final class KeyspacePaths implements PeerRouter.Endpoint {
     static final String PREFIX = "/plinth/keyspaces/";

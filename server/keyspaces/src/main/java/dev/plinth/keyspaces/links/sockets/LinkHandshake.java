@@ -35,16 +35,17 @@ import java.util.Objects;
 import java.util.function.Supplier;
 
 /**
- * Opens the connections of links: {@code GET /plinth/keyspaces/link} with an upgrade to the
- * protocol of their frames. It names the main store's cluster and both members. Only for the event
- * loop.
+ * Opens and accepts the connections of links, which carry the keyspaces' raft messages between two
+ * members. Each begins with {@code GET /plinth/keyspaces/link} and an HTTP upgrade to the link's
+ * protocol. The request's headers name the main store's cluster and both members. Only for the
+ * event loop.
  */
 final class LinkHandshake implements LinkDialer {
     static final String PATH = KeyspacePaths.PREFIX + "link";
 
     /**
-     * The protocol's name and version, which changes with the format of the frames. A caller may
-     * offer several versions.
+     * The protocol's name and version, which changes with the format of the frames. The member that
+     * dials may offer several versions.
      */
     static final String PROTOCOL = "plinth-link/1";
 
@@ -94,7 +95,8 @@ final class LinkHandshake implements LinkDialer {
             exchange.refuse(400, "invalid from");
         } else if (members.get().removed().contains(from)) {
             exchange.refuse(410, "removed member");
-        } else if (!headers.containsValue(HttpHeaderNames.UPGRADE, PROTOCOL, true)) {
+        } else if (!headers.containsValue(
+                HttpHeaderNames.UPGRADE, PROTOCOL, /* ignoreCase= */ true)) {
             exchange.responseHeader("Upgrade", PROTOCOL);
             exchange.refuse(426, "this member speaks " + PROTOCOL);
         } else if (!links.hasReplicas()) {
@@ -125,8 +127,8 @@ final class LinkHandshake implements LinkDialer {
     }
 
     @Override
-    public void dial(String text, LinkConnection connection) {
-        PeerUrl url = PeerUrl.of(text);
+    public void dial(String urlText, LinkConnection connection) {
+        PeerUrl url = PeerUrl.of(urlText);
         Future<Channel> connecting;
         try {
             connecting = dialer.connect(url, loop, new Attempt(url, connection));
@@ -200,7 +202,7 @@ final class LinkHandshake implements LinkDialer {
             HttpClientCodec codec = context.pipeline().get(HttpClientCodec.class);
             codec.removeOutboundHandler();
             SocketWire wire = new SocketWire(context.channel(), connection);
-            context.pipeline().replace(this, null, wire);
+            context.pipeline().replace(this, /* newName= */ null, wire);
             connection.opened(wire);
             // Removing the codec passes on the frames that have arrived together with the response.
             context.pipeline().remove(codec);
@@ -208,6 +210,7 @@ final class LinkHandshake implements LinkDialer {
 
         private void refusedWith(int status) {
             String reason = "http status " + status;
+            // A 404 shows that no replica runs there. A 409 is routine, and is not logged.
             if (status == NOT_FOUND) {
                 connection.refused(reason);
                 return;

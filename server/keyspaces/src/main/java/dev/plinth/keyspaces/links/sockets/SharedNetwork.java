@@ -38,28 +38,36 @@ import java.util.function.Supplier;
 
 /**
  * Connects all replicas of this member with those of the others. Its work runs on the event loop of
- * the peer port, and it has threads of its own only while snapshots are under way. Any thread.
+ * the peer port, and it has threads of its own only while snapshots are under way. Any thread may
+ * use it.
  */
 public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
-    /** How many snapshots a member sends at a time, so that a large one does not stop the rest. */
+    /**
+     * How many snapshots a member sends at a time. It is more than one, so that a large snapshot
+     * does not hold up the rest.
+     */
     static final int SNAPSHOTS_MAX = 4;
 
     /**
-     * How many groups may tick at the full rate. Each tick costs turns and heartbeats on all
-     * members. If ticks filled the processor, heartbeats would be late, and elections would add to
-     * the work.
+     * How many raft groups may tick at the full rate, for each core. Each tick costs turns and
+     * heartbeats on all members. If ticks filled the processor, heartbeats would be late, and
+     * elections would add to the work.
      */
     private static final int TICKING_GROUPS_PER_CORE = 50;
 
-    /** The links may hold the heap's size divided by this, in each direction. */
+    /**
+     * The messages that wait in the links may take the heap's size divided by this in each
+     * direction, but at most {@link #BYTES_MAX}.
+     */
     private static final int HEAP_PARTS = 32;
 
     private static final long BYTES_MAX = 64L << 20;
 
     /**
-     * The limits.
+     * The limits for the links and for snapshots.
      *
-     * @param isSnapshotRateFixed whether the rate is the operator's limit for the whole member
+     * @param isSnapshotRateFixed whether the rate is the operator's limit for the whole member.
+     *     Only one snapshot is then sent at a time
      */
     record Settings(
             Links.Settings links, long snapshotBytesPerSecond, boolean isSnapshotRateFixed) {}
@@ -74,7 +82,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     private final TimerBudget tickBudget;
     private final Log log;
 
-    /** By the cluster ID as it stands in a path. */
+    /** The attached replicas, by their cluster ID in hexadecimal, as in a request's path. */
     private final Map<String, AttachedReplica> attached = new ConcurrentHashMap<>();
 
     /**
@@ -107,7 +115,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
     }
 
     /**
-     * @param dialer its only event loop must also be that of the peer port
+     * @param dialer must have only one event loop, which is also that of the peer port
      */
     SharedNetwork(
             PeerIdentity self,
@@ -139,7 +147,8 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
                         settings.links().electionNanos(),
                         clock.monotonicNanos());
         this.pools = new RunningParts(log);
-        Executor transfers = unlessStopped(new ThreadPools(pools, 1).backgroundTransfers());
+        Executor transfers =
+                unlessStopped(new ThreadPools(pools, /* cores= */ 1).backgroundTransfers());
         this.shared =
                 new AttachedReplica.Shared(
                         links,
@@ -242,7 +251,7 @@ public final class SharedNetwork implements ReplicaNetwork, AutoCloseable {
         return replica.begin(exchange);
     }
 
-    /** Call this after the replicas have stopped. */
+    /** Closes the links. Call this after the replicas have stopped. */
     @Override
     public void close() {
         paths.leadTo(null);

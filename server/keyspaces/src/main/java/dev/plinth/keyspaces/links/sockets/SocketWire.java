@@ -87,8 +87,9 @@ final class SocketWire extends ChannelInboundHandlerAdapter implements LinkWire 
 
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-        // TLS may pass on more, but our place in the stream is lost. A failed write gets here
-        // while the session is writing, so the session ends after this task.
+        // Ignore any further bytes that TLS passes on, because some may be missing before them.
+        // Close the session in a later task, because a failed write gets here while the session is
+        // still writing.
         isBroken = true;
         channel.eventLoop().execute(() -> connection.closed(HandshakeErrors.ofConnection(cause)));
     }

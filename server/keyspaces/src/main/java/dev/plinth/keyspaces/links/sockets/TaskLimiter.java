@@ -5,34 +5,38 @@ import java.util.Queue;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
-/** Runs tasks in the order of their arrival, and only some at a time. Any thread. */
+/**
+ * Runs tasks in the order of their arrival, and at most {@code tasksMax} at a time. Any thread may
+ * use it.
+ */
 final class TaskLimiter implements Executor {
     private final Executor threads;
 
     // Guarded by this.
     private final Queue<Runnable> waiting = new ArrayDeque<>();
-    private int free;
+    private int freeSlots;
 
     TaskLimiter(int tasksMax, Executor threads) {
-        this.free = tasksMax;
+        this.freeSlots = tasksMax;
         this.threads = threads;
     }
 
     @Override
     public void execute(Runnable task) {
         synchronized (this) {
-            if (free == 0) {
+            if (freeSlots == 0) {
                 waiting.add(task);
                 return;
             }
-            free--;
+            freeSlots--;
         }
         start(task);
     }
 
     /**
      * Runs a task, and then the waiting tasks on the same thread. A new thread that this one
-     * started would inherit its low priority.
+     * started would inherit its low priority. Only after an exception or an interrupt do the
+     * remaining tasks go back to the executor.
      */
     private void start(Runnable first) {
         threads.execute(() -> {
@@ -42,7 +46,7 @@ final class TaskLimiter implements Executor {
                     try {
                         next.run();
                     } finally {
-                        next = poll();
+                        next = nextTaskOrFreeSlot();
                     }
                 } while (next != null && !Thread.currentThread().isInterrupted());
             } finally {
@@ -53,10 +57,10 @@ final class TaskLimiter implements Executor {
         });
     }
 
-    private synchronized @Nullable Runnable poll() {
+    private synchronized @Nullable Runnable nextTaskOrFreeSlot() {
         Runnable next = waiting.poll();
         if (next == null) {
-            free++;
+            freeSlots++;
         }
         return next;
     }

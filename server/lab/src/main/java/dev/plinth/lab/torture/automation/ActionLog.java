@@ -17,15 +17,23 @@ import java.util.stream.Stream;
  * all members run on one machine.
  */
 final class ActionLog {
+    /**
+     * Matches the log line at the start or end of an action. The groups are the time, the verb and
+     * the action's name.
+     */
     private static final Pattern LINE =
             Pattern.compile(
                     "\"ts\":\"([^\"]+)\".*\"msg\":\"autopilot (acts|has acted|failed to act)\",\"action\":\"([a-z-]+)\"");
 
     private record Action(
-            String member, String word, OffsetDateTime begin, OffsetDateTime end, boolean isDone) {
+            String member,
+            String name,
+            OffsetDateTime begin,
+            OffsetDateTime end,
+            boolean hasSucceeded) {
         @Override
         public String toString() {
-            return "%s of %s from %s to %s".formatted(word, member, begin, end);
+            return "%s of %s from %s to %s".formatted(name, member, begin, end);
         }
     }
 
@@ -35,21 +43,21 @@ final class ActionLog {
     void read(String member, Stream<String> lines) {
         OffsetDateTime begin = null;
         for (Matcher line : lines.map(LINE::matcher).filter(Matcher::find).toList()) {
-            // The log writes an offset as +0100.
+            // The log writes a zone's offset as +0100, but the parser needs +01:00.
             OffsetDateTime time =
                     OffsetDateTime.parse(
                             line.group(1).replaceFirst("([+-]\\d\\d)(\\d\\d)$", "$1:$2"));
             if (line.group(2).equals("acts")) {
                 begin = time;
             } else if (begin != null) {
-                boolean isDone = line.group(2).equals("has acted");
-                actions.add(new Action(member, line.group(3), begin, time, isDone));
+                boolean hasSucceeded = line.group(2).equals("has acted");
+                actions.add(new Action(member, line.group(3), begin, time, hasSucceeded));
                 begin = null;
             }
         }
     }
 
-    /** A text for each action that began before another had ended. */
+    /** Returns a description of each action that began before the previous one had ended. */
     List<String> overlaps() {
         List<Action> sorted = actions.stream().sorted(Comparator.comparing(Action::begin)).toList();
         List<String> found = new ArrayList<>();
@@ -61,14 +69,14 @@ final class ActionLog {
         return found;
     }
 
-    /** How often each action has succeeded, for people. */
+    /** Returns a line for the report that says how often each action has succeeded. */
     String summary() {
         Map<String, Long> counts =
                 actions.stream()
-                        .filter(Action::isDone)
+                        .filter(Action::hasSucceeded)
                         .collect(
                                 Collectors.groupingBy(
-                                        Action::word, TreeMap::new, Collectors.counting()));
+                                        Action::name, TreeMap::new, Collectors.counting()));
         return counts.isEmpty()
                 ? "nothing to do"
                 : counts.entrySet().stream()

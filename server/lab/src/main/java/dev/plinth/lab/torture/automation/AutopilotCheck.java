@@ -28,8 +28,9 @@ public final class AutopilotCheck {
     }
 
     /**
-     * Waits until every member accepts a write, after all faults and calls are over. The only help
-     * that it gives is a compaction, which is the job of the clients in any cluster.
+     * Waits until every member accepts a write, after all faults and calls are over. The cluster
+     * may have reached its quota, from which the autopilot must recover. This method only compacts,
+     * because that is the clients' job in any cluster.
      */
     public void awaitRoom() throws InterruptedException {
         long end = context.clock().getAsLong() + LIMIT.toNanos();
@@ -37,6 +38,8 @@ public final class AutopilotCheck {
             while (true) {
                 try {
                     compact(member.client());
+                    // Writes of keys with the prefix UNRECORDED need not be in the recorded
+                    // history.
                     var _ =
                             member.client()
                                     .kv()
@@ -64,23 +67,25 @@ public final class AutopilotCheck {
 
     private void compact(PlinthClient client) {
         try {
-            var _ = client.kv().compact(context.log().last(), false);
+            var _ = client.kv().compact(context.log().last(), /* physical= */ false);
         } catch (EtcdException _) {
             // It is compacted already, or the next attempt will do it.
         }
     }
 
     /**
-     * Reports the actions in the members' logs that overlap. Returns what the autopilots have done,
-     * for people.
+     * Reports a violation for each overlap of two actions in the members' logs. Returns a summary
+     * of the actions for the report.
      */
     public String checkTurns() throws IOException {
         ActionLog actions = new ActionLog();
         for (StoreAccess member : context.members()) {
-            // A killed process may have left half a character.
+            // Read as ISO 8859-1, which accepts any byte, because a killed process may have left
+            // half a UTF-8 character.
             try (Stream<String> lines =
                     Files.lines(member.member().logFile(), StandardCharsets.ISO_8859_1)) {
-                // The autopilots of different keyspaces do not wait for each other.
+                // Keep only the main store's lines, because the autopilots of different keyspaces
+                // do not wait for each other.
                 actions.read(member.name(), lines.filter(line -> !line.contains("\"keyspace\":")));
             }
         }

@@ -33,14 +33,20 @@ import java.util.random.RandomGenerator;
  * compares the hashes.
  */
 public final class BackupCheck implements AutoCloseable {
+    // The promises that a violation names.
     private static final String SAME_HASH = "a restore has the hash that the cluster had";
-    private static final String HEALS = "the backup catches up by itself";
+    private static final String CATCHES_UP = "the backup catches up by itself";
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final long RETRY_MILLIS = 500;
     private static final int SAMPLE_MILLIS_MAX = 2_000;
     private static final int RESTORES = 3;
 
-    /** Revisions that can be restored. */
+    /**
+     * A range of revisions that can be restored.
+     *
+     * @param history the name of the backup's gapless series of copies and changes that contains
+     *     them
+     */
     private record Range(String history, long first, long last) {
         boolean has(long revision) {
             return first <= revision && revision <= last;
@@ -61,14 +67,20 @@ public final class BackupCheck implements AutoCloseable {
     private final ProcessReaper reaper;
     private final Path folder;
     private final RandomGenerator random;
+
+    /**
+     * The noted hashes by their revisions. Of two hashes for a revision, the one after the later
+     * compaction is kept.
+     */
     private final Map<Long, StoreHash> samples = new ConcurrentSkipListMap<>();
+
     private final Thread sampler;
 
     /**
      * Starts to note hashes.
      *
      * @param launcher the path of {@code plinth}
-     * @param folder for the restored files
+     * @param folder the folder for the restored files
      */
     public BackupCheck(
             TrafficContext context,
@@ -95,7 +107,8 @@ public final class BackupCheck implements AutoCloseable {
                 PlinthClient client = members.get(random.nextInt(members.size())).client();
                 try {
                     if (!hasKey) {
-                        // Without any live key, etcd's hash depends on how far a compaction is.
+                        // First write a key that stays. Without any live key, etcd's hash depends
+                        // on the progress of a compaction.
                         var _ =
                                 client.kv()
                                         .put(
@@ -121,8 +134,8 @@ public final class BackupCheck implements AutoCloseable {
     }
 
     /**
-     * Waits until the backup has the last revision, and then restores some. Call it when all faults
-     * are over. Returns what it did, for people.
+     * Waits until the backup has the last revision, and then restores some revisions and compares
+     * their hashes. Call it when all faults are over. Returns a summary for the report.
      */
     public String check() throws IOException, InterruptedException {
         close();
@@ -131,7 +144,7 @@ public final class BackupCheck implements AutoCloseable {
             List<Range> ranges = awaitRevision(last);
             if (ranges.stream().noneMatch(range -> range.last() >= last)) {
                 context.broken(
-                        HEALS,
+                        CATCHES_UP,
                         String.format(
                                 Locale.ROOT,
                                 "revision %d cannot be restored although all faults are over; there is %s",
@@ -145,14 +158,18 @@ public final class BackupCheck implements AutoCloseable {
         }
     }
 
+    /**
+     * Waits until the backup has this revision or the time is up, and returns the ranges that it
+     * lists then.
+     */
     private List<Range> awaitRevision(long revision)
             throws IOException, InterruptedException, ToolFailed {
         long end = context.clock().getAsLong() + LIMIT.toNanos();
         while (true) {
             boolean isLate = context.clock().getAsLong() > end;
             // The metric is only a hint that saves starting the tool.
-            if (isLate || isReported(revision)) {
-                List<Range> ranges = ranges();
+            if (isLate || metricsShowBackupOf(revision)) {
+                List<Range> ranges = listRanges();
                 if (isLate || ranges.stream().anyMatch(range -> range.last() >= revision)) {
                     return ranges;
                 }
@@ -161,7 +178,7 @@ public final class BackupCheck implements AutoCloseable {
         }
     }
 
-    private boolean isReported(long revision) {
+    private boolean metricsShowBackupOf(long revision) {
         for (StoreAccess member : context.members()) {
             try {
                 if (member.member().metrics().getOrDefault("plinth_backup_revision", 0.0)
@@ -175,9 +192,9 @@ public final class BackupCheck implements AutoCloseable {
         return false;
     }
 
-    private List<Range> ranges() throws IOException, InterruptedException, ToolFailed {
+    private List<Range> listRanges() throws IOException, InterruptedException, ToolFailed {
         List<Range> ranges = new ArrayList<>();
-        String listed = util("backup", "list", "--from=" + backup.url(), "--write-out=json");
+        String listed = runUtil("backup", "list", "--from=" + backup.url(), "--write-out=json");
         for (JsonElement element : JsonParser.parseString(listed).getAsJsonArray()) {
             JsonObject range = element.getAsJsonObject();
             ranges.add(
@@ -189,6 +206,10 @@ public final class BackupCheck implements AutoCloseable {
         return ranges;
     }
 
+    /**
+     * Compares up to {@link #RESTORES} random samples with their restores. It tries up to twice as
+     * many, because some cannot be compared.
+     */
     private String compareSome(List<Range> ranges)
             throws IOException, InterruptedException, ToolFailed {
         List<StoreHash> covered = new ArrayList<>(samples.values());
@@ -219,7 +240,7 @@ public final class BackupCheck implements AutoCloseable {
             throws IOException, InterruptedException, ToolFailed {
         Path file = folder.resolve("restored-" + sample.revision() + ".db");
         var _ =
-                util(
+                runUtil(
                         "backup",
                         "restore",
                         "--from=" + backup.url(),
@@ -227,30 +248,32 @@ public final class BackupCheck implements AutoCloseable {
                         "--to-revision=" + sample.revision(),
                         "--output=" + file);
         JsonObject json =
-                JsonParser.parseString(util("hashkv", file.toString(), "--write-out=json"))
+                JsonParser.parseString(runUtil("hashkv", file.toString(), "--write-out=json"))
                         .getAsJsonObject();
         StoreHash restored =
                 new StoreHash(
                         (int) json.get("hash").getAsLong(),
                         json.get("hashRevision").getAsLong(),
                         json.get("compactRevision").getAsLong());
-        // The end of a range may have come before a compaction that the cluster made at it.
-        boolean isOtherMoment =
+        // The restore may have a later compaction than the sample. It may have an earlier one only
+        // at the end of a range, because the backup may have ended before the cluster compacted at
+        // that revision.
+        boolean differsByCompaction =
                 restored.revision() == sample.revision()
                         && (restored.compactRevision() > sample.compactRevision()
                                 || (restored.compactRevision() < sample.compactRevision()
                                         && sample.revision() == range.last()));
-        if (isOtherMoment || restored.equals(sample)) {
+        if (differsByCompaction || restored.equals(sample)) {
             Files.delete(file);
         } else {
             context.broken(
                     SAME_HASH,
                     "the cluster had %s, and %s has %s".formatted(sample, file, restored));
         }
-        return !isOtherMoment;
+        return !differsByCompaction;
     }
 
-    private String util(String... words) throws IOException, InterruptedException, ToolFailed {
+    private String runUtil(String... words) throws IOException, InterruptedException, ToolFailed {
         List<String> command = new ArrayList<>(List.of(launcher, "util"));
         command.addAll(List.of(words));
         Path errors = folder.resolve("util.log");

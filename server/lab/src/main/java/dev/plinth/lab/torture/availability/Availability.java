@@ -24,20 +24,27 @@ public final class Availability {
     private static final class Tally {
         long counted;
         long served;
-        long prompt;
+        long servedPromptly;
 
         void add(Probe probe) {
             counted++;
             served += probe.isServed() ? 1 : 0;
-            prompt += probe.isServed() && probe.nanos() <= PROMPT_NANOS ? 1 : 0;
+            servedPromptly += probe.isServed() && probe.nanos() <= PROMPT_NANOS ? 1 : 0;
         }
 
         List<String> row(String name) {
             return List.of(
-                    name, number(counted), number(counted - served), share(served), share(prompt));
+                    name,
+                    number(counted),
+                    number(counted - served),
+                    share(served),
+                    share(servedPromptly));
         }
 
-        /** Rounds down, so that 100 % means all. */
+        /**
+         * Formats a part of the counted calls as a percentage. It rounds down, so that 100 % means
+         * all.
+         */
         String share(long part) {
             return counted == 0
                     ? "-"
@@ -80,8 +87,8 @@ public final class Availability {
     }
 
     /**
-     * The total, each kind of call, and each kind of fault. A call counts in the row of each kind
-     * of fault that was active around its time.
+     * Returns a row for the total, for each kind of call, and for each kind of fault. A call counts
+     * in the row of each kind of fault that was active around its time.
      */
     public List<List<String>> rows() {
         List<List<String>> rows = new ArrayList<>();

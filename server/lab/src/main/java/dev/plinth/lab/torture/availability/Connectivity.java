@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Tells from the injected faults which calls a cluster could have served. Nothing that a member
- * reports enters into it, and neither does the outcome of a call.
+ * Tells from the injected faults which calls a cluster could have served. It uses neither what a
+ * member reports nor the outcome of a call.
  *
  * <p>A member is connected unless a fault has disabled it and the tool has not undone that yet. So
  * a member on slow links is connected, and so is one that is starting or catching up.
@@ -17,9 +17,13 @@ import java.util.Set;
  * @param voters the names of the members with a vote
  */
 public record Connectivity(List<String> voters, List<Disturbance> faults) {
-    /** A fault also hits the calls that are under way when it begins. */
+    /**
+     * A call is around a fault from this long before the fault, which also hits the calls that are
+     * under way when it begins.
+     */
     private static final long BEFORE_NANOS = Duration.ofSeconds(1).toNanos();
 
+    /** A call is around a fault until this long after the fault was undone. */
     private static final long AFTER_NANOS = Duration.ofSeconds(2).toNanos();
 
     /**
@@ -51,7 +55,10 @@ public record Connectivity(List<String> voters, List<Disturbance> faults) {
                 .noneMatch(each -> each.member().equals(member) || each.kind() == Fault.Kind.FLOOD);
     }
 
-    /** The kinds of the faults, at any member, that may have affected a call. */
+    /**
+     * Returns the kinds of the faults, at any member, that were around a call, and so may have
+     * affected it.
+     */
     Set<Fault.Kind> faultsAround(Probe probe) {
         Set<Fault.Kind> kinds = EnumSet.noneOf(Fault.Kind.class);
         for (Disturbance each : faults) {

@@ -21,6 +21,7 @@ public final class Outages {
     /** Failures at one member belong to one outage if they are no further apart than this. */
     private static final long GAP_NANOS = Duration.ofSeconds(2).toNanos();
 
+    /** How many different errors an outage's line shows. */
     private static final int ERRORS_MAX = 3;
 
     private Outages() {}
@@ -28,7 +29,7 @@ public final class Outages {
     /**
      * Returns a line for each outage.
      *
-     * @param probes in the order of their times
+     * @param probes the calls of a round, in the order of their times
      */
     public static List<String> describe(List<Probe> probes, Connectivity connectivity) {
         List<List<Probe>> outages = new ArrayList<>();

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param error null if it was served before its deadline
  */
 public record Probe(Kind kind, String member, long at, long nanos, @Nullable String error) {
-    /** The default of etcdctl. */
+    /** How long a probe may take: etcdctl's default for {@code --command-timeout}. */
     static final Duration DEADLINE = Duration.ofSeconds(5);
 
     /** The kinds of calls. */

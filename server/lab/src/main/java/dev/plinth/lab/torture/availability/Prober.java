@@ -40,7 +40,10 @@ public final class Prober implements AutoCloseable {
     private static final long RECONNECT_MILLIS = 250;
     private static final Bytes VALUE = NumberedValues.of(1);
 
-    /** Longer than any round, so that no outage ends the lease. */
+    /**
+     * The time to live of the probes' lease. It is longer than any round, so that no outage ends
+     * the lease.
+     */
     private static final Duration TTL = Duration.ofDays(365);
 
     private record Target(TortureMember member, PlinthClient client, Bytes key) {}
@@ -56,13 +59,14 @@ public final class Prober implements AutoCloseable {
      * Grants the lease that the probes renew.
      *
      * @param clock nanoseconds since the start of the round
-     * @param onBug gets a failure of this program
-     * @throws IOException if the cluster grants none
+     * @param onBug gets an exception that shows a bug in this tool, not in a member
+     * @throws IOException if the cluster grants no lease
      */
     public Prober(List<TortureMember> members, LongSupplier clock, Consumer<RuntimeException> onBug)
             throws IOException, InterruptedException {
         this.clock = clock;
         this.onBug = onBug;
+        // Retry until the grant succeeds. A complaint of null means success.
         String complaint =
                 Eventually.await(() -> {
                     lease.set(members.getFirst().client().leases().grant(TTL).id());
@@ -115,7 +119,8 @@ public final class Prober implements AutoCloseable {
             call(kind, target, deadline);
             error = clock.getAsLong() > deadline ? "the response came too late" : null;
         } catch (EtcdException e) {
-            // The text of a timeout has figures that differ each time.
+            // Give all timeouts the same text, because their messages contain figures that differ
+            // each time.
             error =
                     e.code() == Status.Code.DEADLINE_EXCEEDED
                             ? "no response"
@@ -159,45 +164,47 @@ public final class Prober implements AutoCloseable {
             WatchSignal signal;
             do {
                 signal =
-                        cursor.next(left(deadline))
+                        cursor.next(timeLeft(deadline))
                                 .orElseThrow(() -> new IOException("the event did not come"));
             } while (!(signal instanceof WatchSignal.Batch));
         } catch (EtcdException.Compacted _) {
-            // The maintenance traffic was faster, and this is the right response.
+            // Another client has compacted the put's revision meanwhile, so this is the right
+            // response.
         }
     }
 
     private void checkHealth(TortureMember member, long deadline)
             throws IOException, InterruptedException {
         while (true) {
-            var page =
+            var connection =
                     (HttpURLConnection) member.healthUrl().toURL().openConnection(Proxy.NO_PROXY);
-            int millis = (int) left(deadline).toMillis() + 1;
-            page.setConnectTimeout(millis);
-            page.setReadTimeout(millis);
+            // Add 1 because a timeout of 0 would mean no limit.
+            int millis = (int) timeLeft(deadline).toMillis() + 1;
+            connection.setConnectTimeout(millis);
+            connection.setReadTimeout(millis);
             try {
-                int status = page.getResponseCode();
+                int status = connection.getResponseCode();
                 if (status != HttpURLConnection.HTTP_OK) {
                     throw new IOException("HTTP status " + status);
                 }
                 return;
             } catch (ConnectException e) {
                 // Like the other calls, this one waits for a member that is starting.
-                if (left(deadline).toMillis() < RECONNECT_MILLIS) {
+                if (timeLeft(deadline).toMillis() < RECONNECT_MILLIS) {
                     throw e;
                 }
                 Thread.sleep(RECONNECT_MILLIS);
             } finally {
-                page.disconnect();
+                connection.disconnect();
             }
         }
     }
 
-    private Duration left(long deadline) {
+    private Duration timeLeft(long deadline) {
         return Duration.ofNanos(Math.max(0, deadline - clock.getAsLong()));
     }
 
-    /** Waits until the last call has ended, and returns all in the order of their times. */
+    /** Waits until the last call has ended, and returns all probes in the order of their times. */
     public List<Probe> finish() {
         threads.close();
         return probes.stream().sorted(Comparator.comparingLong(Probe::at)).toList();

@@ -8,8 +8,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A keyspace of a torture round that should serve on all these members, and the checks that it
- * does.
+ * A keyspace of a torture round that should serve on all of {@code members}. The methods check that
+ * it does.
  *
  * @param entry the keyspace's record in the catalog
  */
@@ -39,14 +39,14 @@ public record ActiveKeyspace(KeyspaceEntry entry, List<TortureMember> members) {
     }
 
     /**
-     * Says what is wrong at this member. Returns null if the member serves the keyspace, and lists
-     * the cluster's members for it.
+     * Says what is wrong at this member. Returns null if the member serves the keyspace, and the
+     * keyspace's member list there matches the cluster's.
      */
     public @Nullable String flawAt(TortureMember member) {
-        try (PlinthClient main = member.newClient(member.clientPort());
-                PlinthClient own = member.newClient(port())) {
-            List<ClusterMember> replicas = own.cluster().members();
-            List<ClusterMember> cluster = main.cluster().members();
+        try (PlinthClient mainClient = member.newClient(member.clientPort());
+                PlinthClient keyspaceClient = member.newClient(port())) {
+            List<ClusterMember> replicas = keyspaceClient.cluster().members();
+            List<ClusterMember> cluster = mainClient.cluster().members();
             return follows(replicas, cluster)
                     ? null
                     : "it has the members %s, and the cluster %s".formatted(replicas, cluster);

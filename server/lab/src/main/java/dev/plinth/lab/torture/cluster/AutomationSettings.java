@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  * Whether the members of a torture round run the autopilot and the backup, and the flags that turn
  * these on.
  *
- * @param backup where they back up to; null for no backup
+ * @param backup the folder to which the members back up; null for no backup
  */
 public record AutomationSettings(boolean hasAutopilot, @Nullable BackupFolder backup) {
     /**
@@ -17,6 +17,10 @@ public record AutomationSettings(boolean hasAutopilot, @Nullable BackupFolder ba
      */
     public static final int QUOTA_BYTES = 16 << 20;
 
+    /**
+     * Returns the flags for the member with this index. The members get two different leader
+     * priorities, so that the autopilot has a reason to move the leader.
+     */
     List<String> flags(int index) {
         List<String> flags = new ArrayList<>();
         if (hasAutopilot) {

@@ -16,7 +16,7 @@ public final class BackupFolder {
     private final Path broken;
     private int outages;
 
-    /** Creates the target in a round's folder. */
+    /** Creates the backup's folder, the plain file and the link in a round's folder. */
     public BackupFolder(Path folder) throws IOException {
         link = folder.resolve("backup");
         working = Files.createDirectories(folder.resolve("backup-files"));
@@ -25,7 +25,7 @@ public final class BackupFolder {
     }
 
     public String url() {
-        // Without the slash that toUri() adds to a folder.
+        // Remove the slash that toUri() appends to a folder.
         return link.toUri().toString().replaceFirst("/$", "");
     }
 

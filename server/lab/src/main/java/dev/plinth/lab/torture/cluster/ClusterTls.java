@@ -59,6 +59,7 @@ final class ClusterTls {
         return context;
     }
 
+    /** Returns the TLS flags of a member. */
     List<String> flags() {
         return own.memberFlags();
     }
@@ -68,7 +69,12 @@ final class ClusterTls {
     }
 
     TlsFiles forTools() {
-        return new TlsFiles(own.certificate(), own.certificate(), own.key(), null, false);
+        return new TlsFiles(
+                own.certificate(),
+                own.certificate(),
+                own.key(),
+                /* serverName= */ null,
+                /* skipsVerification= */ false);
     }
 
     List<String> ctlFlags() {
@@ -78,12 +84,16 @@ final class ClusterTls {
                 "--key=" + own.key());
     }
 
-    /** Puts TLS on a connection of a proxy. Closing the plain socket ends both. */
+    /**
+     * Wraps a proxy's connection in TLS. Closing the plain socket also ends the returned one.
+     *
+     * @param isAccepted whether the proxy has accepted the connection, and so is the TLS server
+     */
     Socket secure(Socket plain, boolean isAccepted) throws IOException {
         SSLSocket secure =
                 (SSLSocket)
                         context.getSocketFactory()
-                                .createSocket(plain, HOST, plain.getPort(), false);
+                                .createSocket(plain, HOST, plain.getPort(), /* autoClose= */ false);
         secure.setUseClientMode(!isAccepted);
         secure.setNeedClientAuth(isAccepted);
         return secure;

@@ -7,11 +7,14 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The queue in which a {@link PeerProxy} holds back the bytes of one direction of a connection, to
- * simulate a delay. The bytes keep their order, also when the delay shrinks. One thread adds, and
- * one takes.
+ * simulate a delay. The bytes keep their order, also when the delay shrinks. One thread adds bytes,
+ * and another one takes them.
  */
 final class DelayLine {
-    /** The sender waits beyond this, as with a full window. */
+    /**
+     * How many bytes the queue holds. Beyond that, {@link #add} blocks, as a sender does when the
+     * TCP window is full.
+     */
     private static final int WINDOW_BYTES = 1 << 20;
 
     private record Piece(byte[] bytes, long dueNanos) {}
@@ -25,7 +28,7 @@ final class DelayLine {
         pieces.add(new Piece(bytes, System.nanoTime() + delayNanos));
     }
 
-    /** Waits until the next bytes are due. */
+    /** Waits until the next bytes are due, and returns them. */
     byte[] take() throws InterruptedException {
         Piece piece = pieces.take();
         TimeUnit.NANOSECONDS.sleep(piece.dueNanos - System.nanoTime());

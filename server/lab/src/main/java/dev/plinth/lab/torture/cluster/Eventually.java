@@ -6,8 +6,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Repeats a check of a torture round until it passes, for up to three minutes. It is for what must
- * happen sooner or later, so that a busy machine causes no violation.
+ * Repeats a check of a torture round until it passes, for up to three minutes. It is for conditions
+ * that must hold sooner or later, so that a busy machine causes no false violation.
  */
 public final class Eventually {
     public static final Duration LIMIT = Duration.ofMinutes(3);
@@ -23,7 +23,10 @@ public final class Eventually {
 
     private Eventually() {}
 
-    /** Returns null once the attempt has no complaint, or its last one after the limit. */
+    /**
+     * Returns null once the attempt has no complaint, or its last complaint when {@link #LIMIT} has
+     * passed.
+     */
     public static @Nullable String await(Attempt attempt) throws InterruptedException {
         long end = System.nanoTime() + LIMIT.toNanos();
         while (true) {

@@ -4,14 +4,19 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * An ext4 file system on a loop device, whose writes the fault {@code hung-disk} makes hang. Its
- * image is a sparse file beside the mount point, with the suffix {@code .img}.
+ * An ext4 file system on a loop device, which the fault {@code hung-disk} freezes so that its
+ * writes hang. Its image is a sparse file beside the mount point, with the suffix {@code .img}.
  *
- * <p>The holder, which is the shell of the {@link PrivateMount}, freezes only its working
- * directory, which it enters after the mount has succeeded, so it cannot hit another file system.
- * It thaws the file system when its input ends, which also happens if this process is killed.
+ * <p>A shell, the <em>holder</em> of the {@link PrivateMount}, mounts and freezes it. The shell
+ * freezes only its working directory, and enters that only after the mount has succeeded. So it
+ * cannot freeze another file system by mistake. It thaws the file system when its input ends, which
+ * also happens if this process is killed.
  */
 public final class FreezableDisk extends PrivateMount {
+    /**
+     * The holder's script. {@code $1} is the mount point, and each line of input is an option for
+     * {@code fsfreeze}.
+     */
     private static final String SCRIPT =
             """
             trap '' INT TERM HUP QUIT PIPE
@@ -31,7 +36,7 @@ public final class FreezableDisk extends PrivateMount {
      * Creates and mounts the file system.
      *
      * @param folder an absolute path; created if missing
-     * @throws IOException with the reason if this machine or user cannot have one
+     * @throws IOException with the reason if this machine or user cannot create such a file system
      */
     public FreezableDisk(Path folder) throws IOException {
         super(folder, start(folder));

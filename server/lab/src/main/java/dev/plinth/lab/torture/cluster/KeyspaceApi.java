@@ -29,12 +29,13 @@ public record KeyspaceApi(TortureMember member) {
     private static final Duration REPORT_LIMIT = Duration.ofSeconds(6);
     private static final Duration CHANGE_LIMIT = Duration.ofSeconds(20);
 
+    /** Returns the member's report on all keyspaces. */
     public MemberReport report(MemberReport.Detail detail) throws IOException {
-        MemberReport.Request request = new MemberReport.Request("", detail);
+        MemberReport.Request request = new MemberReport.Request(/* keyspace= */ "", detail);
         return call(KeyspaceCalls.REPORT, request, REPORT_LIMIT, MemberReport.class);
     }
 
-    /** A report that has every change which was acknowledged before this call. */
+    /** Returns a report that contains every change which was acknowledged before this call. */
     public MemberReport currentReport() throws IOException {
         MemberReport report = report(MemberReport.Detail.CATALOG);
         if (!report.isCurrent()) {
@@ -45,30 +46,39 @@ public record KeyspaceApi(TortureMember member) {
 
     public Outcome create(String name, int port) throws IOException {
         ChangeRequest.Settings settings =
-                new ChangeRequest.Settings(Address.NONE, at(port), QUOTA_BYTES);
-        return change(ChangeRequest.Action.CREATE, name, "", settings, Duration.ZERO);
+                new ChangeRequest.Settings(Address.NONE, addressWithPort(port), QUOTA_BYTES);
+        return change(ChangeRequest.Action.CREATE, name, /* id= */ "", settings, Duration.ZERO);
     }
 
     public Outcome update(String name, Address before, int port, long quotaBytes)
             throws IOException {
-        ChangeRequest.Settings settings = new ChangeRequest.Settings(before, at(port), quotaBytes);
-        return change(ChangeRequest.Action.UPDATE, name, "", settings, Duration.ZERO);
+        ChangeRequest.Settings settings =
+                new ChangeRequest.Settings(before, addressWithPort(port), quotaBytes);
+        return change(ChangeRequest.Action.UPDATE, name, /* id= */ "", settings, Duration.ZERO);
     }
 
+    /**
+     * Deletes the keyspace with this name and cluster ID, whose files then stay for {@code keep}.
+     */
     public Outcome delete(String name, String id, Duration keep) throws IOException {
-        return change(ChangeRequest.Action.DELETE, name, id, null, keep);
+        return change(ChangeRequest.Action.DELETE, name, id, /* settings= */ null, keep);
     }
 
     public Outcome undelete(String name, String id) throws IOException {
-        return change(ChangeRequest.Action.UNDELETE, name, id, null, Duration.ZERO);
+        return change(ChangeRequest.Action.UNDELETE, name, id, /* settings= */ null, Duration.ZERO);
     }
 
     /** Replaces this member's replica. */
     public Outcome repair(String name) throws IOException {
-        return change(ChangeRequest.Action.REPAIR, name, "", null, Duration.ZERO);
+        return change(
+                ChangeRequest.Action.REPAIR,
+                name,
+                /* id= */ "",
+                /* settings= */ null,
+                Duration.ZERO);
     }
 
-    private static Address at(int port) {
+    private static Address addressWithPort(int port) {
         return new Address(port, List.of(), List.of());
     }
 
@@ -81,7 +91,14 @@ public record KeyspaceApi(TortureMember member) {
             throws IOException {
         ChangeRequest change =
                 new ChangeRequest(
-                        action, name, id, settings, keep.toMillis(), null, List.of(""), false);
+                        action,
+                        name,
+                        id,
+                        settings,
+                        keep.toMillis(),
+                        /* content= */ null,
+                        /* ownServerNames= */ List.of(""),
+                        /* force= */ false);
         return call(KeyspaceCalls.CHANGE, change, CHANGE_LIMIT, Outcome.class);
     }
 
@@ -98,16 +115,16 @@ public record KeyspaceApi(TortureMember member) {
         ClientSettings settings =
                 new ClientSettings(
                         List.of(member.clientUrl()),
-                        nanos,
-                        nanos,
-                        nanos,
-                        false,
-                        0,
-                        0,
+                        /* dialTimeoutNanos= */ nanos,
+                        /* keepAliveTimeNanos= */ nanos,
+                        /* keepAliveTimeoutNanos= */ nanos,
+                        /* probesIdle= */ false,
+                        /* maxRequestBytes= */ 0,
+                        /* maxReceiveBytes= */ 0,
                         member.tlsFiles(),
-                        "",
-                        "",
-                        "");
+                        /* user= */ "",
+                        /* password= */ "",
+                        /* token= */ "");
         try (EtcdClient client = EtcdClient.connect(settings)) {
             Deadline deadline = Deadline.after(nanos, TimeUnit.NANOSECONDS);
             return MemberRequests.askKeyspaces(client, method, request, deadline, type);

@@ -35,16 +35,16 @@ public record MemberLimits(
     /** Chooses each limit at random. */
     public static MemberLimits draw(RandomGenerator random) {
         return new MemberLimits(
-                one(SNAPSHOT_COUNTS, random),
-                one(CATCH_UP_ENTRIES, random),
-                one(BACKEND_BATCHES, random),
-                one(COMPACTION_BATCHES, random),
-                one(LOG_FILES, random),
-                one(ELECTION_MILLIS, random),
-                one(CATCH_UP_MEBIBYTES, random));
+                pick(SNAPSHOT_COUNTS, random),
+                pick(CATCH_UP_ENTRIES, random),
+                pick(BACKEND_BATCHES, random),
+                pick(COMPACTION_BATCHES, random),
+                pick(LOG_FILES, random),
+                pick(ELECTION_MILLIS, random),
+                pick(CATCH_UP_MEBIBYTES, random));
     }
 
-    private static int one(int[] values, RandomGenerator random) {
+    private static int pick(int[] values, RandomGenerator random) {
         return values[random.nextInt(values.length)];
     }
 

@@ -12,10 +12,10 @@ import java.util.regex.Pattern;
  * A program that can run as a member, such as Plinth or some version of etcd, and the flags that it
  * knows.
  *
- * @param name for people
+ * @param name the program's name in reports
  * @param words the command, to which etcd's flags are added
- * @param help output of {@code --help}
- * @param version of etcd that it is or emulates, such as 3.5; empty if it does not say
+ * @param help the output of {@code --help}
+ * @param version the version of etcd that it is or emulates, such as 3.5; empty if it does not say
  */
 public record MemberProgram(String name, List<String> words, String help, String version) {
     private static final Pattern VERSION = Pattern.compile("etcd Version: ([0-9]+\\.[0-9]+)");
@@ -69,7 +69,10 @@ public record MemberProgram(String name, List<String> words, String help, String
         return help.contains(flag + " ");
     }
 
-    /** Filters out the flags that the program lacks. Older versions lack some. */
+    /**
+     * Returns those of the flags that the program has, because older versions lack some. Each flag
+     * must have the form {@code --name=value}.
+     */
     List<String> supported(List<String> flags) {
         return flags.stream().filter(flag -> has(flag.substring(0, flag.indexOf('=')))).toList();
     }

@@ -13,6 +13,10 @@ import java.util.concurrent.TimeUnit;
  * Faults change it, and each {@link PeerProxy} obeys it. Data sent over a cut link waits in the
  * connection's buffers and arrives when the link heals, as after somebody unplugged a cable for a
  * while. Thread-safe.
+ *
+ * <p>A link has one direction. A proxy names it by three parameters: {@code fromId}, the ID of the
+ * member that has opened a connection; {@code to}, the name of the member that has accepted it; and
+ * {@code isBack}, whether the data flows back to the member that has opened it.
  */
 public final class PeerLinks {
     private record Link(String from, String to) {}
@@ -23,7 +27,10 @@ public final class PeerLinks {
     private final Map<Link, Long> delays = new HashMap<>();
     private final List<Slow> slow = new ArrayList<>();
 
-    /** When a link with a limited rate has carried all that it was given. */
+    /**
+     * For each link with a limited rate, the time at which it will have carried all bytes queued so
+     * far.
+     */
     private final Map<Link, Long> busyUntil = new HashMap<>();
 
     private final Map<String, String> nameOfId = new HashMap<>();
@@ -36,7 +43,10 @@ public final class PeerLinks {
         nameOfId.put(id, member);
     }
 
-    /** The name for an id; empty if it is not registered yet. Its links then count as open. */
+    /**
+     * Returns the name of the member with this ID; empty if it is not registered yet. That member's
+     * links then count as open.
+     */
     synchronized String name(String id) {
         return nameOfId.getOrDefault(id, "");
     }
@@ -55,7 +65,10 @@ public final class PeerLinks {
         delays.put(new Link(from, to), nanos);
     }
 
-    /** Slows all links from and to these members. Where several apply, the worst one counts. */
+    /**
+     * Slows all links from and to these members. If several slowdowns apply to a link, the longest
+     * delay and the lowest rate count.
+     */
     public synchronized void slowDown(Set<String> members, Slowdown slowdown) {
         slow.add(new Slow(members, slowdown));
     }
@@ -75,7 +88,7 @@ public final class PeerLinks {
         return worst;
     }
 
-    /** Whether a link's rate is limited. The parameters are those of {@link #awaitOpen}. */
+    /** Whether a link's rate is limited. */
     synchronized boolean isLimited(String fromId, String to, boolean isBack) {
         return !slowdown(link(fromId, to, isBack)).equals(Slowdown.NONE);
     }
@@ -83,11 +96,12 @@ public final class PeerLinks {
     /**
      * Queues bytes on a link, behind those of its other connections.
      *
-     * @param now in nanoseconds
+     * @param now the current time in nanoseconds
      * @return the nanoseconds until the link has carried them
      */
     synchronized long reserve(String fromId, String to, boolean isBack, int bytes, long now) {
         Link link = link(fromId, to, isBack);
+        // The wait for the earlier bytes, plus bytes / bytesPerSecond in nanoseconds.
         long wait =
                 Math.max(0, busyUntil.getOrDefault(link, now) - now)
                         + TimeUnit.SECONDS.toNanos(bytes) / slowdown(link).bytesPerSecond();
@@ -95,7 +109,7 @@ public final class PeerLinks {
         return wait;
     }
 
-    /** The delay of a link. The parameters are those of {@link #awaitOpen}. */
+    /** Returns the delay of a link, including that of any slowdown. */
     synchronized long delayNanos(String fromId, String to, boolean isBack) {
         Link link = link(fromId, to, isBack);
         return delays.getOrDefault(link, 0L) + slowdown(link).delay().toNanos();
@@ -110,11 +124,7 @@ public final class PeerLinks {
         notifyAll();
     }
 
-    /**
-     * Waits until the link is open.
-     *
-     * @param isBack whether the data flows back to the member that opened the connection
-     */
+    /** Waits while the link is cut. */
     synchronized void awaitOpen(String fromId, String to, boolean isBack)
             throws InterruptedException {
         while (cut.contains(link(fromId, to, isBack))) {

@@ -41,12 +41,15 @@ final class PeerProxy implements AutoCloseable {
     private final int targetPort;
     private final @Nullable ClusterTls tls;
     private final Set<Connection> open = ConcurrentHashMap.newKeySet();
+
+    /** The names of the peers whose connections are reset. */
     private final Set<String> refused = ConcurrentHashMap.newKeySet();
+
     private volatile @Nullable Listening listening;
 
     private record Listening(ServerSocket socket, Thread acceptor) {}
 
-    /** A peer's connection, and its continuation to the member. */
+    /** A peer's connection to the proxy, and the proxy's matching connection to the member. */
     private final class Connection {
         final Socket peer;
         final Socket server = new Socket();
@@ -58,9 +61,10 @@ final class PeerProxy implements AutoCloseable {
             this.peer = peer;
         }
 
+        /** Closes both sockets, with a TCP reset if {@code isReset}. */
         void end(boolean isReset) {
-            // The threads in pump() end it too when they notice a reset, and must not turn that
-            // into a FIN.
+            // Only the first call counts. The threads in pump() call this too when they notice a
+            // reset, and must not turn it into an orderly close.
             if (!open.remove(this)) {
                 return;
             }
@@ -77,8 +81,8 @@ final class PeerProxy implements AutoCloseable {
     /**
      * Starts to listen for the peers of a member.
      *
-     * @param port to listen at, on loopback
-     * @param targetPort where the member listens
+     * @param port the loopback port at which the proxy listens
+     * @param targetPort the port at which the member listens
      * @param tls null for plain text
      */
     PeerProxy(PeerLinks network, String member, int port, int targetPort, @Nullable ClusterTls tls)
@@ -94,7 +98,8 @@ final class PeerProxy implements AutoCloseable {
     /** Opens the port unless it is open. */
     void listen() throws IOException {
         if (listening == null) {
-            ServerSocket socket = new ServerSocket(port, 50, InetAddress.getLoopbackAddress());
+            ServerSocket socket =
+                    new ServerSocket(port, /* backlog= */ 50, InetAddress.getLoopbackAddress());
             listening = new Listening(socket, Thread.ofVirtual().start(() -> accept(socket)));
         }
     }
@@ -108,13 +113,13 @@ final class PeerProxy implements AutoCloseable {
             // added.
             last.acceptor.join();
         }
-        open.forEach(each -> each.end(true));
+        open.forEach(each -> each.end(/* isReset= */ true));
     }
 
     /** Resets a peer's connections until {@link #admit}. The port stays open for the others. */
     void refuse(String peer) {
         refused.add(peer);
-        open.stream().filter(this::isRefused).forEach(each -> each.end(true));
+        open.stream().filter(this::isRefused).forEach(each -> each.end(/* isReset= */ true));
     }
 
     void admit(String peer) {
@@ -130,41 +135,54 @@ final class PeerProxy implements AutoCloseable {
             try {
                 Connection connection = new Connection(listener.accept());
                 open.add(connection);
-                var _ = Thread.ofVirtual().start(() -> connect(connection));
+                var _ = Thread.ofVirtual().start(() -> forward(connection));
             } catch (IOException _) {
                 // Either the port is closed, or the peer disconnected and will retry.
             }
         }
     }
 
-    private void connect(Connection connection) {
+    /**
+     * Learns from a connection's first request who has sent it, connects to the member, and copies
+     * both directions until the connection ends.
+     */
+    private void forward(Connection connection) {
         try {
             connection.peer.setTcpNoDelay(true);
             connection.server.setTcpNoDelay(true);
-            Socket peer = tls == null ? connection.peer : tls.secure(connection.peer, true);
-            byte[] head = head(peer.getInputStream());
+            Socket peer =
+                    tls == null
+                            ? connection.peer
+                            : tls.secure(connection.peer, /* isAccepted= */ true);
+            byte[] head = readHead(peer.getInputStream());
             connection.sender = sender(head);
             if (isRefused(connection)) {
-                connection.end(true);
+                connection.end(/* isReset= */ true);
                 return;
             }
-            TimeUnit.NANOSECONDS.sleep(network.delayNanos(connection.sender, member, false));
-            network.awaitOpen(connection.sender, member, false);
+            TimeUnit.NANOSECONDS.sleep(
+                    network.delayNanos(connection.sender, member, /* isBack= */ false));
+            network.awaitOpen(connection.sender, member, /* isBack= */ false);
             connection.server.connect(
                     new InetSocketAddress(InetAddress.getLoopbackAddress(), targetPort));
-            Socket server = tls == null ? connection.server : tls.secure(connection.server, false);
-            write(connection, server.getOutputStream(), head, false);
-            var _ = Thread.ofVirtual().start(() -> pump(connection, server, peer, true));
-            pump(connection, peer, server, false);
+            Socket server =
+                    tls == null
+                            ? connection.server
+                            : tls.secure(connection.server, /* isAccepted= */ false);
+            write(connection, server.getOutputStream(), head, /* isBack= */ false);
+            var _ =
+                    Thread.ofVirtual()
+                            .start(() -> pump(connection, server, peer, /* isBack= */ true));
+            pump(connection, peer, server, /* isBack= */ false);
         } catch (IOException _) {
-            connection.end(false);
+            connection.end(/* isReset= */ false);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
     }
 
     /** Reads at least to the end of the first request's header. */
-    private static byte[] head(InputStream in) throws IOException {
+    private static byte[] readHead(InputStream in) throws IOException {
         ByteArrayOutputStream head = new ByteArrayOutputStream();
         byte[] buffer = new byte[HEAD_BYTES_MAX];
         while (head.size() < HEAD_BYTES_MAX) {
@@ -191,7 +209,8 @@ final class PeerProxy implements AutoCloseable {
      */
     private void pump(Connection connection, Socket from, Socket to, boolean isBack) {
         DelayLine line = new DelayLine();
-        Thread reader = Thread.ofVirtual().start(() -> read(connection, from, line, isBack));
+        Thread reader =
+                Thread.ofVirtual().start(() -> readIntoLine(connection, from, line, isBack));
         try {
             OutputStream out = to.getOutputStream();
             for (byte[] bytes = line.take(); bytes.length > 0; bytes = line.take()) {
@@ -203,7 +222,7 @@ final class PeerProxy implements AutoCloseable {
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
-        connection.end(false);
+        connection.end(/* isReset= */ false);
         reader.interrupt();
     }
 
@@ -224,7 +243,7 @@ final class PeerProxy implements AutoCloseable {
         }
     }
 
-    private void read(Connection connection, Socket from, DelayLine line, boolean isBack) {
+    private void readIntoLine(Connection connection, Socket from, DelayLine line, boolean isBack) {
         byte[] buffer = new byte[BUFFER_BYTES];
         try {
             int count;
@@ -239,7 +258,7 @@ final class PeerProxy implements AutoCloseable {
         }
     }
 
-    /** Returns 0 if the connection has ended. */
+    /** Reads into the buffer and returns the number of bytes; 0 if the connection has ended. */
     private static int readOrEnd(Socket from, byte[] buffer) {
         try {
             return Math.max(0, from.getInputStream().read(buffer));
@@ -263,6 +282,6 @@ final class PeerProxy implements AutoCloseable {
     @Override
     public void close() {
         closePort();
-        open.forEach(each -> each.end(false));
+        open.forEach(each -> each.end(/* isReset= */ false));
     }
 }

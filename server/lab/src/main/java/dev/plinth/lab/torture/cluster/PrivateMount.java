@@ -48,13 +48,14 @@ abstract class PrivateMount implements AutoCloseable {
     }
 
     /**
-     * Prepares the holder, and creates the mount point.
+     * Creates the mount point, and returns the builder of the holder.
      *
-     * @param script gets the mount point as {@code $1}
+     * @param script the shell script that the holder runs. It gets the mount point as {@code $1}
      */
     static ProcessBuilder holder(Path folder, String script) throws IOException {
         Files.createDirectories(folder);
-        // In a session of its own, it survives a signal to this process's group, and can clean up.
+        // setsid gives the holder a session of its own, so that it survives a signal to this
+        // process's group, and can clean up.
         List<String> command = new ArrayList<>(List.of("setsid", "unshare", "--mount"));
         if (!isRoot()) {
             command.addAll(List.of("--user", "--map-root-user"));
@@ -102,7 +103,10 @@ abstract class PrivateMount implements AutoCloseable {
         return words;
     }
 
-    /** Never kills the holder, because it may still have to thaw the file system. */
+    /**
+     * Closes the holder's input, and waits a while for its exit. It never kills the holder, which
+     * may still have to thaw a frozen file system.
+     */
     @Override
     public final void close() {
         try {

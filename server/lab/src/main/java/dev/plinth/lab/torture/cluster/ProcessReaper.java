@@ -64,6 +64,7 @@ public final class ProcessReaper implements AutoCloseable {
         pipe.flush();
     }
 
+    /** Makes the shell kill the processes that still run, and waits until the shell has exited. */
     @Override
     public void close() throws IOException {
         synchronized (this) {

@@ -19,14 +19,18 @@ public final class SmallDisk extends PrivateMount {
     /**
      * Mounts the file system.
      *
-     * @param folder created if missing
-     * @param keyspaces how many busy ones need room beside the main store
+     * @param folder the mount point, which is created if it is missing
+     * @param keyspaces how many busy keyspaces need room beside the main store
      * @throws IOException with the reason if this machine does not allow it
      */
     public SmallDisk(Path folder, int keyspaces) throws IOException {
         super(folder, holder(folder, script(MEBIBYTES + keyspaces * KEYSPACE_MEBIBYTES)).start());
     }
 
+    /**
+     * Returns the script of the shell that holds the mount. {@code cat} keeps its process alive
+     * until its input is closed.
+     */
     private static String script(int mebibytes) {
         return String.format(
                 Locale.ROOT,
@@ -39,7 +43,7 @@ public final class SmallDisk extends PrivateMount {
     void fill() {
         byte[] zeros = new byte[BLOCK_BYTES * BLOCKS_AT_ONCE];
         for (int bytes = zeros.length; bytes >= BLOCK_BYTES; bytes /= 2) {
-            try (OutputStream out = Files.newOutputStream(balloon(bytes))) {
+            try (OutputStream out = Files.newOutputStream(fillerFile(bytes))) {
                 while (true) {
                     out.write(zeros, 0, bytes);
                 }
@@ -49,14 +53,15 @@ public final class SmallDisk extends PrivateMount {
         }
     }
 
+    /** Frees the space that {@link #fill} has taken. */
     void empty() throws IOException {
         for (int bytes = BLOCK_BYTES * BLOCKS_AT_ONCE; bytes >= BLOCK_BYTES; bytes /= 2) {
-            Files.deleteIfExists(balloon(bytes));
+            Files.deleteIfExists(fillerFile(bytes));
         }
     }
 
     /** The file that {@link #fill} writes in blocks of this size. */
-    private Path balloon(int bytes) {
+    private Path fillerFile(int bytes) {
         return seenFromOutside(folder()).resolve("balloon-" + bytes);
     }
 }

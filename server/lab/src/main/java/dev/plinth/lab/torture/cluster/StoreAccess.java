@@ -16,7 +16,10 @@ import java.util.function.Supplier;
 public final class StoreAccess implements AutoCloseable {
     private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(2);
 
-    /** Includes connecting, and perhaps a handshake with a member that has just started. */
+    /**
+     * The deadline of a new client's first call. It includes connecting, and perhaps a TLS
+     * handshake with a member that has just started.
+     */
     private static final Duration FIRST_RESPONSE_LIMIT = Duration.ofSeconds(8);
 
     private static final long RETRY_MILLIS = 250;
@@ -24,7 +27,10 @@ public final class StoreAccess implements AutoCloseable {
     private final TortureMember member;
     private final Supplier<PlinthClient.Builder> builders;
 
-    /** Replaced each time the member comes back. */
+    /**
+     * The client for administration. {@link #awaitServing} replaces it each time the member comes
+     * back.
+     */
     private volatile PlinthClient client;
 
     StoreAccess(TortureMember member, Supplier<PlinthClient.Builder> builders) {
@@ -60,10 +66,11 @@ public final class StoreAccess implements AutoCloseable {
      * Waits until the member responds to a linearizable read. Returns false if it exits or takes
      * too long.
      */
-    public boolean awaitServing(Duration most) throws InterruptedException {
-        long limit = System.nanoTime() + most.toNanos();
+    public boolean awaitServing(Duration timeout) throws InterruptedException {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
         while (true) {
-            // A client that has failed waits for some seconds before it reconnects.
+            // Use a new client each time, because one that has failed waits for some seconds before
+            // it reconnects.
             PlinthClient fresh = newClient();
             try {
                 var _ =
@@ -76,7 +83,7 @@ public final class StoreAccess implements AutoCloseable {
                 return true;
             } catch (EtcdException _) {
                 fresh.close();
-                if (!member.runs() || System.nanoTime() > limit) {
+                if (!member.runs() || System.nanoTime() > deadlineNanos) {
                     return false;
                 }
                 Thread.sleep(RETRY_MILLIS);

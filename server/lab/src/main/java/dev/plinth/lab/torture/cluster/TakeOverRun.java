@@ -9,7 +9,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Waits for the end of one take-over in a torture round, and kills one of its two processes if the
  * fault asks for that. Both processes write to the member's log file, from which this class learns
- * their progress.
+ * their progress: the lines of the new process contain {@code take-over:}, and those of the old one
+ * {@code hand-over:}.
+ *
+ * @param next the new process, which replaces {@code old}
  */
 record TakeOverRun(TortureMember member, Process old, Process next) {
     /**
@@ -21,7 +24,10 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final long POLL_MILLIS = 10;
 
-    /** Makes the new process wait at the step of the kill, if that is wanted. */
+    /**
+     * Changes the builder so that the new process waits at the step of the kill, if the kill asks
+     * for that. Returns the same builder.
+     */
     static ProcessBuilder held(ProcessBuilder next, @Nullable TakeOverKill kill) {
         if (kill != null && kill.isHeld()) {
             next.environment()
@@ -34,9 +40,11 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
     }
 
     /**
-     * Returns the process that must go on. The other one has ended by then.
+     * Waits for the end of the take-over, and returns the process that must go on. The other one
+     * has ended by then.
      *
-     * @throws IOException if one has failed by itself
+     * @param kill which process to kill, and when; null to kill neither
+     * @throws IOException if a process has ended by itself, or takes too long
      */
     Process finish(@Nullable TakeOverKill kill) throws IOException, InterruptedException {
         if (kill != null) {
@@ -48,7 +56,8 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
             }
             var _ = old.destroyForcibly().waitFor();
         }
-        // Until the new process has finished, it would refuse the next take-over.
+        // Until the new process has finished, it would refuse the next take-over. After the kill of
+        // the old one, it may log that it has found no process to replace.
         await(
                 "finish",
                 next,
@@ -74,12 +83,17 @@ record TakeOverRun(TortureMember member, Process old, Process next) {
         return member.hasLogged("take-over: " + step);
     }
 
+    /**
+     * Waits until {@code isDone} holds, and fails if {@code actor} exits first or takes too long.
+     *
+     * @param what completes the sentence "the process did not ..."
+     */
     private void await(String what, Process actor, BooleanSupplier isDone)
             throws IOException, InterruptedException {
         long start = System.nanoTime();
         while (!isDone.getAsBoolean()) {
             boolean isOver = !actor.isAlive() || System.nanoTime() - start > LIMIT.toNanos();
-            // It may have written the line just before its end.
+            // Test again, because the process may have written the line just before its end.
             if (isOver && !isDone.getAsBoolean()) {
                 String which = actor.equals(old) ? "old" : "new";
                 throw failure("the " + which + " process did not " + what);

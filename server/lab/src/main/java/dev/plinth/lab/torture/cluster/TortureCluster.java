@@ -28,7 +28,10 @@ public final class TortureCluster implements AutoCloseable {
     private static final int PORTS_PER_MEMBER = 4;
     private static final Duration START_LIMIT = Duration.ofMinutes(3);
     private static final Duration CHANGE_LIMIT = Duration.ofMinutes(1);
+
+    /** How long to try to remove a killed member, before it is started again for its removal. */
     private static final Duration DEAD_REMOVAL_LIMIT = Duration.ofSeconds(15);
+
     private static final long RETRY_MILLIS = 200;
 
     private final PeerLinks network = new PeerLinks();
@@ -40,15 +43,18 @@ public final class TortureCluster implements AutoCloseable {
     private final AutomationSettings automation;
     private final int voterCount;
     private final boolean hasKeyspaces;
+
+    /** Counts the replacements of members, so that each new member gets a name of its own. */
     private int generation = 1;
+
     private volatile String lastRefusal = "";
 
     /**
      * Starts the members and returns when all of them serve.
      *
-     * @param folder empty or missing
-     * @param programs one for each member
-     * @param replicaCount how many of the last members are replicas
+     * @param folder the folder for data and logs, which must be empty or missing
+     * @param programs the program of each member
+     * @param replicaCount how many of the members, the last ones, are read replicas without a vote
      * @param keyspaces how many keyspaces with traffic the cluster will have
      * @param smallDisk index of the member whose disk can be filled, or {@link #NONE}
      * @param freezesDisks whether the disks of the other members can be frozen
@@ -128,7 +134,7 @@ public final class TortureCluster implements AutoCloseable {
             }
             awaitServing(voters);
             for (TortureMember replica : replicas()) {
-                var _ = changedMembers(replica, true);
+                var _ = addOrRemove(replica, /* isWanted= */ true);
                 replica.start(
                         members.subList(0, members.indexOf(replica) + 1),
                         "existing",
@@ -153,7 +159,10 @@ public final class TortureCluster implements AutoCloseable {
                 TortureMember.LOG_LINES);
     }
 
-    /** If versions differ, newer members must emulate the oldest one from the start. */
+    /**
+     * Returns the flags that all members share. If the programs' versions differ, newer members
+     * must emulate the oldest one from the start.
+     */
     private static List<String> flags(List<MemberProgram> programs, MemberLimits limits) {
         List<String> flags = new ArrayList<>(limits.flags());
         List<String> versions =
@@ -175,6 +184,7 @@ public final class TortureCluster implements AutoCloseable {
      */
     private List<String> flags(TortureMember member) {
         List<String> all = new ArrayList<>(flags);
+        // One more than the replicas, because a member that replaces another may join as a learner.
         all.add("--max-learners=" + (replicas().size() + 1));
         if (replicas().contains(member)) {
             all.add("--replica=true");
@@ -189,6 +199,9 @@ public final class TortureCluster implements AutoCloseable {
         return automation;
     }
 
+    /**
+     * Tells the simulated network the member's ID, by which the proxies recognize its connections.
+     */
     private void registerName(TortureMember member) {
         long id = member.client().maintenance().status().header().memberId();
         network.named(Long.toHexString(id), member.name());
@@ -243,15 +256,15 @@ public final class TortureCluster implements AutoCloseable {
             member.expectLearner();
             removeFromKeyspaces(member);
         }
-        List<ClusterMember> now = changedMembers(member, false);
-        List<String> urls = now.stream().flatMap(each -> each.peerUrls().stream()).toList();
+        List<ClusterMember> listed = addOrRemove(member, /* isWanted= */ false);
+        List<String> urls = listed.stream().flatMap(each -> each.peerUrls().stream()).toList();
         // A member that was just replaced has no name in the list yet, so compare the URLs.
         List<TortureMember> cluster =
                 members.stream()
                         .filter(each -> each == member || urls.contains(each.peerUrl()))
                         .toList();
-        now = changedMembers(member, true);
-        for (ClusterMember each : now) {
+        listed = addOrRemove(member, /* isWanted= */ true);
+        for (ClusterMember each : listed) {
             if (each.peerUrls().contains(member.peerUrl())) {
                 network.named(Long.toHexString(each.id()), member.name());
             }
@@ -259,9 +272,11 @@ public final class TortureCluster implements AutoCloseable {
         if (!member.program().isPlinth()) {
             awaitChange(member);
         }
+        // Delete the member's data, and give it a new name.
         member.forget(++generation);
         member.start(cluster, "existing", flags(member));
         if (hasKeyspaces && !replicas().contains(member)) {
+            // With keyspaces, the member was added as a learner, so promote it.
             while (tryChange(member, WantedState.VOTER) == null) {
                 Thread.sleep(RETRY_MILLIS);
             }
@@ -271,7 +286,8 @@ public final class TortureCluster implements AutoCloseable {
     /**
      * Removes a killed member from a cluster with keyspaces. A keyspace that has not yet followed
      * an earlier change may need the dead member for its majority. The cluster then refuses the
-     * removal, and this method starts the member again for it, as an operator would.
+     * removal, so this method starts the member again, removes it and kills it, as an operator
+     * would.
      */
     private void removeFromKeyspaces(TortureMember member)
             throws IOException, InterruptedException {
@@ -279,7 +295,7 @@ public final class TortureCluster implements AutoCloseable {
         while (tryChange(member, WantedState.ABSENT) == null) {
             if (System.nanoTime() - end > 0) {
                 member.startToLeave();
-                var _ = changedMembers(member, false);
+                var _ = addOrRemove(member, /* isWanted= */ false);
                 member.kill();
                 return;
             }
@@ -314,15 +330,16 @@ public final class TortureCluster implements AutoCloseable {
     }
 
     /**
-     * Adds or removes a member, and retries until the list of members shows it. Returns the list.
+     * Adds a member if {@code isWanted}, and otherwise removes it. Retries until the list of
+     * members shows it. Returns the list.
      */
-    private List<ClusterMember> changedMembers(TortureMember member, boolean isWanted)
+    private List<ClusterMember> addOrRemove(TortureMember member, boolean isWanted)
             throws InterruptedException {
         while (true) {
-            List<ClusterMember> now =
+            List<ClusterMember> listed =
                     tryChange(member, isWanted ? WantedState.PRESENT : WantedState.ABSENT);
-            if (now != null) {
-                return now;
+            if (listed != null) {
+                return listed;
             }
             Thread.sleep(RETRY_MILLIS);
         }
@@ -346,9 +363,9 @@ public final class TortureCluster implements AutoCloseable {
             }
             try {
                 Cluster cluster = asked.client().cluster();
-                List<ClusterMember> now = cluster.members();
+                List<ClusterMember> listed = cluster.members();
                 ClusterMember found =
-                        now.stream()
+                        listed.stream()
                                 .filter(each -> each.peerUrls().containsAll(urls))
                                 .findFirst()
                                 .orElse(null);
@@ -358,13 +375,13 @@ public final class TortureCluster implements AutoCloseable {
                                     ? cluster.addLearner(urls)
                                     : cluster.add(urls);
                 } else if (found != null && wanted == WantedState.ABSENT) {
-                    // A removal from keyspaces takes a while to say why it does not go on.
-                    var _ = (hasKeyspaces ? patient(asked) : cluster).remove(found.id());
+                    // With keyspaces, a removal that is stuck takes a while to return the reason.
+                    var _ = (hasKeyspaces ? withLongDeadline(asked) : cluster).remove(found.id());
                 } else if (found != null && wanted == WantedState.VOTER && found.isLearner()) {
-                    var _ = patient(asked).promote(found.id());
+                    var _ = withLongDeadline(asked).promote(found.id());
                 } else {
                     lastRefusal = "";
-                    return now;
+                    return listed;
                 }
             } catch (EtcdException e) {
                 // Retry, perhaps through another member.
@@ -374,7 +391,7 @@ public final class TortureCluster implements AutoCloseable {
         return null;
     }
 
-    private static Cluster patient(TortureMember asked) {
+    private static Cluster withLongDeadline(TortureMember asked) {
         return asked.client()
                 .with(CallOptions.DEFAULT.withDeadline(TortureMember.CALL_LIMIT))
                 .cluster();
@@ -383,7 +400,8 @@ public final class TortureCluster implements AutoCloseable {
     @Override
     public void close() {
         network.healAll();
-        // This thaws them. A process that waits for a frozen disk cannot be killed.
+        // Close the disks first, which thaws them, because a process that waits for a frozen disk
+        // cannot be killed.
         disks.forEach(PrivateMount::close);
         for (TortureMember member : members) {
             member.close();

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class TortureMember extends MemberProcess implements AutoCloseable {
     static final int LOG_LINES = 15;
 
-    /** More writes per second than any disk takes. */
+    /** A limit of writes per second that no disk reaches, so it stands for no limit. */
     private static final int FULL_SPEED = 100_000_000;
 
     /** The deadline of each call of a {@link #newClient}. */
@@ -42,7 +42,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private static final List<String> CANNOT_JOIN_YET =
             List.of("could not retrieve cluster information", "member count is unequal");
 
-    /** Held for the duration of a fault. */
+    /** The lock that the injector of a fault holds while the fault lasts. */
     public final ReentrantLock lock = new ReentrantLock();
 
     private final String name;
@@ -54,7 +54,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private final @Nullable PrivateMount disk;
     private final @Nullable ClusterTls tls;
 
-    /** Null if the speed of the disk cannot be changed. */
+    /**
+     * The control group that limits the member's disk writes; null if the speed of its disk cannot
+     * be changed.
+     */
     private volatile @Nullable ResourceLimits diskLimit;
 
     /** The process that should be running; null if it was stopped on purpose or has exited. */
@@ -64,9 +67,12 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * Whether a take-over is under way. {@link #takeOver} then handles the exits of both processes,
      * and {@link #exited} ignores them.
      */
-    private boolean isTakenOver;
+    private boolean isTakeOverUnderWay;
 
-    /** Whether the process was to be replaced by one that was then killed. */
+    /**
+     * Whether the process is the old one of a take-over whose new process was killed or has failed.
+     * It may have handed over already, and then exits.
+     */
     private boolean mayHaveHandedOver;
 
     private volatile boolean hasRejoinedAsLearner;
@@ -81,9 +87,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * Creates a member that does not run yet.
      *
      * @param host the loopback address for clients
-     * @param firstPort for clients. The next port is the one where the member listens for peers,
-     *     the third is where the peers connect, and the fourth serves metrics.
-     * @param disk for the data; null to keep it in the cluster's folder
+     * @param firstPort the port for clients. The next port is the one where the member listens for
+     *     peers, the third is that of its proxy, to which the peers connect, and the fourth serves
+     *     metrics.
+     * @param disk the file system for the data; null to keep it in the cluster's folder
      * @param tls null for plain text
      * @param onDeath receives the end of the log if the process exits on its own
      */
@@ -163,10 +170,12 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         return program;
     }
 
+    /** The port at which the member listens for peers. Only its proxy connects to it. */
     int listenPort() {
         return clientPort() + 1;
     }
 
+    /** The port of the member's proxy, to which its peers connect. */
     int peerPort() {
         return clientPort() + 2;
     }
@@ -192,12 +201,15 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     }
 
     /**
-     * Starts the member with an empty data directory, and with those flags that its program has.
+     * Starts the member with an empty data directory. It leaves out those {@code flags} that its
+     * program lacks.
+     *
+     * @param state the value of {@code --initial-cluster-state}
      */
     void start(List<TortureMember> cluster, String state, List<String> flags) throws IOException {
         List<String> command = new ArrayList<>(disk == null ? List.of() : disk.entry());
         command.addAll(program.words());
-        // A member is killed long before a warm-up would pay.
+        // A member is killed long before a warm-up would be worth its CPU time.
         List<String> all = new ArrayList<>(program.supported(List.of("--warm-up=false")));
         all.addAll(program.supported(flags));
         all.add("--initial-cluster-state=" + state);
@@ -221,12 +233,16 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     /**
      * Creates a limit for the disk of a folder, at full speed.
      *
-     * @throws IOException with the reason if this machine or user cannot have one
+     * @throws IOException with the reason if this machine or user cannot create such a limit
      */
     public static ResourceLimits newDiskLimit(Path folder) throws IOException {
         return ResourceLimits.create(
                 ResourceLimits.MOUNT,
-                new Conditions(false, 0, FULL_SPEED, Duration.ZERO),
+                new Conditions(
+                        /* isSecure= */ false,
+                        /* milliCores= */ 0,
+                        /* diskWrites= */ FULL_SPEED,
+                        /* roundTrip= */ Duration.ZERO),
                 ResourceLimits.deviceOf(folder));
     }
 
@@ -247,15 +263,16 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     @Override
     protected synchronized Process launch(ProcessBuilder builder) throws IOException {
         Process started = reaper.start(builder);
-        expect(started, false);
+        watchForExit(started, /* hasHadSuccessor= */ false);
         return started;
     }
 
-    private synchronized void expect(Process running, boolean hasHadSuccessor) {
+    private synchronized void watchForExit(Process running, boolean hasHadSuccessor) {
         expected = running;
-        isTakenOver = false;
+        isTakeOverUnderWay = false;
         mayHaveHandedOver = hasHadSuccessor;
-        // On another thread even if it has exited already, so that this start is complete by then.
+        // Handle the exit on another thread, even if the process has exited already. The handler
+        // then waits for the lock, and so for the end of this start.
         var _ = running.onExit().thenAcceptAsync(this::exited);
     }
 
@@ -264,7 +281,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     }
 
     /**
-     * Starts a process with {@code --take-over}, and returns when only one is left.
+     * Starts a process with {@code --take-over}, and returns when only the old or the new process
+     * is left.
      *
      * @param kill null to kill neither
      * @throws IOException if the take-over fails for another reason
@@ -277,18 +295,18 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             }
             ProcessBuilder next = TakeOverRun.held(nextProcess(TakeOverRun.FLAGS), kill);
             run = new TakeOverRun(this, expected, reaper.start(next));
-            isTakenOver = true;
+            isTakeOverUnderWay = true;
         }
-        Process left = run.old();
+        Process survivor = run.old();
         try {
-            left = run.finish(kill);
+            survivor = run.finish(kill);
         } finally {
-            boolean isOld = left.equals(run.old());
+            boolean isOld = survivor.equals(run.old());
             if (isOld) {
                 run.next().destroyForcibly();
             }
-            continueWith(left);
-            expect(left, isOld);
+            continueWith(survivor);
+            watchForExit(survivor, isOld);
         }
     }
 
@@ -302,7 +320,7 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
     private void exited(Process ended) {
         String reason = "exit code " + ended.exitValue() + "\n" + endOfLog();
         synchronized (this) {
-            if (!ended.equals(expected) || isTakenOver) {
+            if (!ended.equals(expected) || isTakeOverUnderWay) {
                 return;
             }
             expected = null;
@@ -310,7 +328,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
             if (isOutOfSpace && isDiskFull) {
                 return;
             }
-            // The kill of its successor has come just too late, so neither is left.
+            // The process had already handed over when its successor was killed, so neither is
+            // left.
             boolean hasHandedOver =
                     mayHaveHandedOver && ended.exitValue() == 0 && hasLogged("hand-over: complete");
             if (isOutOfSpace
@@ -383,7 +402,9 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         }
     }
 
-    /** Restarts the process if the full disk made it exit. */
+    /**
+     * Notes that the disk has space again, and restarts the process if the full disk made it exit.
+     */
     public synchronized void startIfEnded() throws IOException {
         isDiskFull = false;
         if (!runs()) {
@@ -395,8 +416,8 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
      * Waits until the member responds to a linearizable read. Returns false if it exits or takes
      * too long.
      */
-    public boolean awaitServing(Duration most) throws InterruptedException {
-        return main.awaitServing(most);
+    public boolean awaitServing(Duration timeout) throws InterruptedException {
+        return main.awaitServing(timeout);
     }
 
     boolean isLeader() {
@@ -407,7 +428,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
         }
     }
 
-    /** Deletes all data. The next process gets another name. */
+    /**
+     * Deletes the member's data, and gives its next process a new name that ends with {@code
+     * generation}.
+     */
     void forget(int generation) throws IOException {
         Folders.delete(files());
         rename(name + "-" + generation);
@@ -436,7 +460,10 @@ public final class TortureMember extends MemberProcess implements AutoCloseable 
                 && String.valueOf(failure.getMessage()).contains("rpc not supported for learner");
     }
 
-    /** Starts a member that exits when it has been removed. */
+    /**
+     * Starts the member again so that it can be removed from the cluster. The exit that follows its
+     * removal is not reported.
+     */
     synchronized void startToLeave() throws IOException {
         startAgain();
         expectExit();

@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
  * while its member is down, and has it repaired.
  */
 record Damage(ActiveKeyspace keyspace, Harm harm) {
-    /** Covers both meta pages of a database. */
+    /**
+     * How many bytes at the start of a file are overwritten: enough for both meta pages of a
+     * database.
+     */
     private static final int RUINED_BYTES = 8 << 10;
 
     /** Which part of the replica is ruined: its whole folder, its database file, or its log. */
@@ -31,7 +34,7 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
         LOG
     }
 
-    /** Takes the choices from the fault's time, so that a seed repeats them. */
+    /** Derives the keyspace and the harm from the fault's time, so that a seed repeats them. */
     static Damage of(Fault fault, List<ActiveKeyspace> keyspaces) {
         int number = Math.toIntExact(fault.at().toMillis());
         Harm[] harms = Harm.values();
@@ -54,13 +57,15 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
      * Kills the member, ruins the files, and starts it again. Returns when the keyspace has all its
      * replicas again. No other member may lose data meanwhile.
      *
-     * @param repairsItself whether the member needs no operator
+     * @param repairsItself whether the member repairs the replica without being asked; otherwise
+     *     this method asks it, as an operator would
      * @throws IOException if the keyspace does not recover
      */
     void inflict(TortureMember victim, boolean repairsItself)
             throws IOException, InterruptedException {
-        // A group that is still taking in a new member may need this copy for its majority.
-        require(keyspace.awaitWhole());
+        // First wait until the keyspace has all its replicas. A group that is still adding a new
+        // member may need the victim's replica for its majority.
+        requireNoComplaint(keyspace.awaitWhole());
         victim.kill();
         try {
             ruin(victim.keyspacesFolder().resolve(keyspace.name() + "." + keyspace.entry().id()));
@@ -68,7 +73,7 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
             victim.startAgain();
         }
         KeyspaceApi api = new KeyspaceApi(victim);
-        require(
+        requireNoComplaint(
                 Eventually.await(() -> {
                     ReplicaReport replica = replica(api);
                     if (replica.role() == ReplicaReport.Role.STOPPED && !repairsItself) {
@@ -76,7 +81,7 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
                     }
                     return replica.isRunning() ? keyspace.flawAt(victim) : replica.toString();
                 }));
-        require(keyspace.awaitWhole());
+        requireNoComplaint(keyspace.awaitWhole());
     }
 
     private ReplicaReport replica(KeyspaceApi api) throws IOException {
@@ -86,7 +91,7 @@ record Damage(ActiveKeyspace keyspace, Harm harm) {
                 .orElseThrow(() -> new IOException("the member does not list the keyspace"));
     }
 
-    private void require(@Nullable String complaint) throws IOException {
+    private void requireNoComplaint(@Nullable String complaint) throws IOException {
         if (complaint != null) {
             throw new IOException(
                     "keyspace %s has not recovered: %s".formatted(keyspace.name(), complaint));

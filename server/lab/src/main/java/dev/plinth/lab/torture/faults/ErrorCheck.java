@@ -13,12 +13,16 @@ import java.util.List;
  * machine.
  */
 public final class ErrorCheck {
+    /** For how long after a fault any error is accepted. */
     private static final long AFTERMATH_NANOS = Duration.ofSeconds(10).toNanos();
+
+    /** The beginnings of the errors that are accepted even without a fault. */
     private static final List<String> EXCUSED =
             List.of(
                     "UNAVAILABLE",
                     "DEADLINE_EXCEEDED",
-                    // The round has ended while an informer still waited for its connection.
+                    // The round has ended while a client that lists and watches still waited for
+                    // its connection.
                     "CANCELLED: etcdclient: the client is closed",
                     "UNKNOWN: etcdserver: too many requests",
                     // The lease ran out before its key was written. Whether it did so early is

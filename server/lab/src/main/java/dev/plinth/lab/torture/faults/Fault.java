@@ -10,8 +10,8 @@ import java.util.Locale;
  * @param at time after the clients of the round have started
  * @param victim index of the member; {@link #LEADER} for whoever leads at that time
  * @param length how long it lasts
- * @param direction of a partition or a reset
- * @param slowdown of slow links
+ * @param direction the direction of a partition or a reset
+ * @param slowdown how slow the links become, if the fault slows links
  */
 public record Fault(
         Kind kind,
@@ -23,7 +23,7 @@ public record Fault(
     public static final int LEADER = -1;
 
     /**
-     * Seen from the victim: which messages a partition stops, or which connections a reset hits.
+     * Which messages a partition stops, or which connections a reset hits, as seen from the victim.
      */
     public enum Direction {
         BOTH,
@@ -31,7 +31,10 @@ public record Fault(
         OUTGOING
     }
 
-    /** The kinds of faults. */
+    /**
+     * The kinds of faults, each with its name on the command line and the fewest members that it
+     * needs.
+     */
     public enum Kind {
         /** Kill the process and restart it after a while. */
         KILL("kill", 1),
@@ -63,7 +66,7 @@ public record Fault(
         HUNG_DISK("hung-disk", 2),
         /** Replace the process by one that starts with {@code --take-over}. */
         TAKE_OVER("take-over", 1),
-        /** The same, but kill the old or the new process in the middle. */
+        /** Begin a take-over, but kill the old or the new process in the middle of it. */
         KILLED_TAKE_OVER("killed-take-over", 1);
 
         private final String word;
@@ -96,7 +99,10 @@ public record Fault(
             return this == TAKE_OVER || this == KILLED_TAKE_OVER;
         }
 
-        /** Whether the victim can have no other such fault meanwhile. */
+        /**
+         * Whether the fault needs the victim for itself. Faults for which this holds hit a member
+         * one after the other.
+         */
         boolean occupiesVictim() {
             return disablesVictim() || takesOver();
         }

@@ -11,37 +11,44 @@ public final class FaultLog {
     /**
      * A fault that happened.
      *
-     * @param begin nanoseconds since the start of the round
+     * @param what the description for the report
+     * @param begin when it began. All times are nanoseconds since the start of the round
      * @param lifted when the tool had undone it, for example by starting the process again; {@link
      *     Long#MAX_VALUE} until then
-     * @param end when the tool had also stopped waiting for the member to recover; likewise
+     * @param end when the tool had also stopped waiting for the member to recover; {@link
+     *     Long#MAX_VALUE} until then
      */
     public record Disturbance(
             String member, String what, Fault.Kind kind, long begin, long lifted, long end) {}
 
     private final List<Disturbance> all = new ArrayList<>();
 
-    /** Records the start of a fault. Returns its number for {@link #ended}. */
+    /** Records the start of a fault. Returns its number for {@link #lifted} and {@link #ended}. */
     synchronized int began(String member, String what, Fault.Kind kind, long time) {
         all.add(new Disturbance(member, what, kind, time, Long.MAX_VALUE, Long.MAX_VALUE));
         return all.size() - 1;
     }
 
+    /** Records that a fault has been undone, although its member may not have recovered yet. */
     synchronized void lifted(int number, long time) {
-        Disturbance one = all.get(number);
-        all.set(number, new Disturbance(one.member, one.what, one.kind, one.begin, time, one.end));
+        Disturbance old = all.get(number);
+        all.set(number, new Disturbance(old.member, old.what, old.kind, old.begin, time, old.end));
     }
 
+    /**
+     * Records that the tool has stopped waiting for the recovery. A fault that was not lifted
+     * before counts as lifted now.
+     */
     synchronized void ended(int number, long time) {
-        Disturbance one = all.get(number);
+        Disturbance old = all.get(number);
         all.set(
                 number,
                 new Disturbance(
-                        one.member,
-                        one.what,
-                        one.kind,
-                        one.begin,
-                        Math.min(one.lifted, time),
+                        old.member,
+                        old.what,
+                        old.kind,
+                        old.begin,
+                        Math.min(old.lifted, time),
                         time));
     }
 

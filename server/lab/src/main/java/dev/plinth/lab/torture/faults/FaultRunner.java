@@ -37,7 +37,12 @@ public final class FaultRunner {
     private final Consumer<String> progress;
     private final long end;
     private final List<Thread> threads = new ArrayList<>();
-    private final ReentrantLock replaceLock = new ReentrantLock();
+
+    /**
+     * Lets only one fault at a time destroy data, because the cluster may lose its majority if two
+     * members lose theirs.
+     */
+    private final ReentrantLock dataLossLock = new ReentrantLock();
 
     /**
      * Creates a runner that has not started yet.
@@ -68,8 +73,8 @@ public final class FaultRunner {
      * Starts each fault at its time. Returns when the last one has started, or at the end of the
      * round.
      *
-     * @param faults in the order of their times
-     * @param begin the time that theirs count from
+     * @param faults the faults of the plan, in the order of their times
+     * @param begin the time on the round's clock from which the faults' times count
      */
     public void run(List<Fault> faults, long begin) throws InterruptedException {
         for (Fault fault : faults) {
@@ -120,6 +125,10 @@ public final class FaultRunner {
         }
     }
 
+    /**
+     * Returns the member that the plan names, or another one if that member cannot have this kind
+     * of fault.
+     */
     private TortureMember victim(Fault fault) {
         List<TortureMember> members = cluster.members();
         TortureMember victim =
@@ -138,7 +147,8 @@ public final class FaultRunner {
     private void inject(Fault fault, TortureMember victim)
             throws IOException, InterruptedException {
         if (!fault.kind().occupiesVictim()) {
-            // The member may have another fault meanwhile.
+            // This kind of fault needs no lock, because the member may have another fault at the
+            // same time.
             injectAndLog(fault, victim);
             return;
         }
@@ -176,7 +186,8 @@ public final class FaultRunner {
     /**
      * Injects a fault, lets it last, and undoes it.
      *
-     * @param onLifted is called between undoing the fault and waiting for the member to recover
+     * @param onLifted is called between undoing the fault and waiting for the member to recover. It
+     *     is not called for damage, nor for the faults without such a wait
      */
     private void injectAndUndo(Fault fault, TortureMember victim, Runnable onLifted)
             throws IOException, InterruptedException {
@@ -197,7 +208,7 @@ public final class FaultRunner {
                 }
             }
             case PARTITION -> {
-                cut(victim, fault.direction() == Fault.Direction.INCOMING);
+                cut(victim, /* isOneWay= */ fault.direction() == Fault.Direction.INCOMING);
                 try {
                     waitOut(fault);
                 } finally {
@@ -267,7 +278,7 @@ public final class FaultRunner {
                 }
             }
             case DAMAGE -> {
-                replaceLock.lockInterruptibly();
+                dataLossLock.lockInterruptibly();
                 try {
                     if (clock.getAsLong() < end) {
                         Damage.of(fault, keyspaces)
@@ -275,12 +286,11 @@ public final class FaultRunner {
                         awaitServing(victim);
                     }
                 } finally {
-                    replaceLock.unlock();
+                    dataLossLock.unlock();
                 }
             }
             case REPLACE -> {
-                // One at a time: if two members lose their data, the cluster may lose its majority.
-                replaceLock.lockInterruptibly();
+                dataLossLock.lockInterruptibly();
                 try {
                     victim.kill();
                     cluster.replace(victim);
@@ -293,13 +303,16 @@ public final class FaultRunner {
                         }
                     }
                 } finally {
-                    replaceLock.unlock();
+                    dataLossLock.unlock();
                 }
             }
         }
     }
 
-    /** Takes the choices from the fault's time, so that a seed repeats them. */
+    /**
+     * Derives which process to kill, and when, from the fault's time, so that a seed repeats the
+     * choice.
+     */
     private static TakeOverKill killOf(Fault fault) {
         return TakeOverKill.of(fault.at().toMillis());
     }

@@ -19,19 +19,25 @@ import java.util.function.BooleanSupplier;
 public final class Flood {
     public static final int VALUE_BYTES = 256 << 10;
 
-    private static final String ROOT = StoreCheck.UNRECORDED + "flood/";
+    private static final String PREFIX = StoreCheck.UNRECORDED + "flood/";
+
+    /** Enough puts to write 1.25 times the quota. */
     private static final int PUTS_MAX = 5 * AutomationSettings.QUOTA_BYTES / VALUE_BYTES / 4;
+
     private static final long RETRY_MILLIS = 200;
 
     private Flood() {}
 
-    /** Writes through a member until it refuses for lack of space, or the time is up. */
+    /**
+     * Writes through a member until it refuses for lack of space, the time is up, or {@link
+     * #PUTS_MAX} puts were tried.
+     */
     static void fill(TortureMember member, BooleanSupplier hasTime) throws InterruptedException {
         byte[] value = new byte[VALUE_BYTES];
         new SplittableRandom(0).nextBytes(value);
         for (int i = 0; i < PUTS_MAX && hasTime.getAsBoolean(); i++) {
             try {
-                var _ = member.client().kv().put(Put.of(Bytes.of(ROOT + i), Bytes.copyOf(value)));
+                var _ = member.client().kv().put(Put.of(Bytes.of(PREFIX + i), Bytes.copyOf(value)));
             } catch (EtcdException e) {
                 if (e.reason() == Reason.NO_SPACE) {
                     return;
@@ -41,7 +47,10 @@ public final class Flood {
         }
     }
 
-    /** Deletes the keys. Retries until that succeeds, since other faults may be in the way. */
+    /**
+     * Deletes the keys that {@link #fill} has written. Retries until that succeeds, since other
+     * faults may be in the way.
+     */
     static void drain(List<TortureMember> members) throws InterruptedException {
         for (int i = 0; ; i++) {
             try {
@@ -49,7 +58,7 @@ public final class Flood {
                         members.get(i % members.size())
                                 .client()
                                 .kv()
-                                .delete(Delete.prefix(Bytes.of(ROOT)));
+                                .delete(Delete.prefix(Bytes.of(PREFIX)));
                 return;
             } catch (EtcdException _) {
                 Thread.sleep(RETRY_MILLIS);

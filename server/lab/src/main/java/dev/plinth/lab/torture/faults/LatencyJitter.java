@@ -31,6 +31,7 @@ public final class LatencyJitter implements AutoCloseable {
      */
     private static final double SPREAD = 20;
 
+    /** The writes per second of the slowest disk. */
     private static final int DISK_WRITES_MIN = 200;
 
     private final TortureCluster cluster;
@@ -39,7 +40,7 @@ public final class LatencyJitter implements AutoCloseable {
     private final Thread thread;
     private volatile @Nullable IOException failure;
 
-    /** Starts immediately. */
+    /** Starts the thread that changes the delays and speeds. */
     public LatencyJitter(TortureCluster cluster, Duration delayMax, RandomGenerator random) {
         this.cluster = cluster;
         this.delayNanosMax = delayMax.toNanos();
@@ -50,7 +51,7 @@ public final class LatencyJitter implements AutoCloseable {
     private void run() {
         try {
             while (true) {
-                change(random.nextDouble() < EVEN_SHARE ? 1 : FAST_SHARE);
+                drawSpeeds(random.nextDouble() < EVEN_SHARE ? 1 : FAST_SHARE);
                 Thread.sleep(random.nextInt(PERIOD_MILLIS_MIN, PERIOD_MILLIS_MAX));
             }
         } catch (InterruptedException _) {
@@ -60,18 +61,26 @@ public final class LatencyJitter implements AutoCloseable {
         }
     }
 
-    private void change(double fastShare) throws IOException {
+    /**
+     * Gives each link and disk a new random speed. Each has its full speed with the probability
+     * {@code fastShare}.
+     */
+    private void drawSpeeds(double fastShare) throws IOException {
         for (TortureMember from : cluster.members()) {
             for (TortureMember to : cluster.members()) {
                 long nanos = Math.round(delayNanosMax * slowness(fastShare));
                 cluster.network().delay(from.name(), to.name(), nanos);
             }
-            double disk = slowness(fastShare);
-            from.limitDiskWrites(disk == 0 ? 0 : (int) (DISK_WRITES_MIN / disk));
+            double diskSlowness = slowness(fastShare);
+            // A limit of 0 means no limit.
+            from.limitDiskWrites(diskSlowness == 0 ? 0 : (int) (DISK_WRITES_MIN / diskSlowness));
         }
     }
 
-    /** 0 for full speed, and 1 for the slowest. */
+    /**
+     * Draws how slow a link or disk is: 0 for full speed, or else from {@code 1 / SPREAD} to 1, the
+     * slowest.
+     */
     private double slowness(double fastShare) {
         return random.nextDouble() < fastShare ? 0 : Math.pow(SPREAD, -random.nextDouble());
     }
@@ -89,6 +98,6 @@ public final class LatencyJitter implements AutoCloseable {
         if (failed != null) {
             throw new IOException("cannot change the speed of a disk: " + failed, failed);
         }
-        change(1);
+        drawSpeeds(/* fastShare= */ 1);
     }
 }

@@ -22,9 +22,16 @@ public final class ChangeLog {
 
     private final Violations violations;
 
-    /** Index 0 is the revision after {@link #FIRST_REVISION}. */
+    /**
+     * The changes of each revision; null if no watcher has reported it. Index 0 is the revision
+     * after {@link #FIRST_REVISION}.
+     */
     private final List<@Nullable Reported> revisions = new ArrayList<>();
 
+    /**
+     * The last revision that each watcher has reported or skipped, by the name of the watcher's
+     * member.
+     */
     private final Map<String, Long> positions = new HashMap<>();
 
     public ChangeLog(Violations violations) {
@@ -32,7 +39,8 @@ public final class ChangeLog {
     }
 
     /**
-     * A watcher reported what a revision changed.
+     * Records what a watcher has reported for a revision. Adds a violation if the revision is out
+     * of order, or another watcher has reported other changes.
      *
      * @param time nanoseconds since the start of the round
      */
@@ -77,8 +85,8 @@ public final class ChangeLog {
     }
 
     /**
-     * The store compacted revisions that the watcher had not reported yet. The watcher continues
-     * after them.
+     * Records that a watcher skips the revisions up to {@code toRevision}, because the store
+     * compacted them before it had reported them.
      */
     public synchronized void skipped(String watcher, long toRevision) {
         positions.merge(watcher, toRevision, Math::max);
@@ -101,7 +109,7 @@ public final class ChangeLog {
         return await(() -> position(watcher) >= revision, millisMax);
     }
 
-    /** Likewise, for whichever watcher is first. */
+    /** Waits until any watcher has reported a revision; returns false if that takes too long. */
     public synchronized boolean awaitAny(long revision, long millisMax)
             throws InterruptedException {
         return await(() -> last() >= revision, millisMax);
@@ -125,7 +133,10 @@ public final class ChangeLog {
         return reported == null ? List.of() : reported.items;
     }
 
-    /** When the first watcher reported a revision. The change happened before that. */
+    /**
+     * When the first watcher reported a revision; {@code Long.MAX_VALUE} if none did. The change
+     * happened before that time.
+     */
     public synchronized long reportedAt(long revision) {
         Reported reported = get(revision);
         return reported == null ? Long.MAX_VALUE : reported.time;

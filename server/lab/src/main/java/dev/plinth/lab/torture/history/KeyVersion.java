@@ -7,7 +7,8 @@ import java.util.Locale;
  * The state of a key at some revision, as the history of a torture round records it. It is etcd's
  * {@code KeyValue}, with a number in place of the value.
  *
- * @param value number of the value, see {@link NumberedValues}; 0 if the key does not exist
+ * @param value the number that identifies the value (see {@link NumberedValues}); 0 if the key does
+ *     not exist
  * @param createRevision 0 if the key does not exist
  * @param modRevision revision of the last change, which may be a deletion; 0 if there was none, or
  *     it is unknown
@@ -29,11 +30,23 @@ public record KeyVersion(
 
     /** A key that does not exist. */
     public static KeyVersion absent(String key) {
-        return new KeyVersion(key, 0, 0, 0, 0, 0);
+        return new KeyVersion(
+                key,
+                /* value= */ 0,
+                /* createRevision= */ 0,
+                /* modRevision= */ 0,
+                /* version= */ 0,
+                /* lease= */ 0);
     }
 
     public static KeyVersion deletion(String key, long revision) {
-        return new KeyVersion(key, 0, 0, revision, 0, 0);
+        return new KeyVersion(
+                key,
+                /* value= */ 0,
+                /* createRevision= */ 0,
+                /* modRevision= */ revision,
+                /* version= */ 0,
+                /* lease= */ 0);
     }
 
     /** The state after another write. */

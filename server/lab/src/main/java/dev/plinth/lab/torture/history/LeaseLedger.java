@@ -16,10 +16,18 @@ public final class LeaseLedger {
 
     private final Map<Long, Life> lives = new HashMap<>();
 
+    /** What is known about one lease. */
     private static final class Life {
+        /** The time until which an acknowledged grant or renewal guarantees the lease. */
         long promisedUntil;
+
+        /** The member that gave that guarantee. */
         String promisedBy = "";
+
+        /** When a client first began to revoke the lease. */
         long revokedFrom = Long.MAX_VALUE;
+
+        /** The earliest time at which the lease was known to be gone. */
         long seenGone = Long.MAX_VALUE;
     }
 
@@ -27,7 +35,7 @@ public final class LeaseLedger {
         return lives.computeIfAbsent(lease, _ -> new Life());
     }
 
-    /** A member acknowledged a grant or a renewal that was sent at {@code sent}. */
+    /** Records that a member acknowledged a grant or a renewal that was sent at {@code sent}. */
     public synchronized void acknowledged(long lease, String member, long sent, Duration ttl) {
         Life life = life(lease);
         if (sent + ttl.toNanos() > life.promisedUntil) {
@@ -36,26 +44,27 @@ public final class LeaseLedger {
         }
     }
 
-    /** A client is about to revoke the lease, so it may end from now on. */
+    /** Records that a client is about to revoke the lease, so it may end from now on. */
     public synchronized void revoking(long lease, long time) {
         life(lease).revokedFrom = Math.min(life(lease).revokedFrom, time);
     }
 
-    /** A member said that the lease does not exist. */
+    /** Records that a member said that the lease does not exist. */
     public synchronized void seenGone(long lease, long time) {
         life(lease).seenGone = Math.min(life(lease).seenGone, time);
     }
 
     /**
-     * Reports each lease that was gone too early. Nobody may delete a key of these leases directly.
+     * Reports each lease that was gone too early. The deletion of a key counts as the end of its
+     * lease, so no client may delete such a key directly.
      */
     public synchronized void check(ChangeLog log, Violations violations) {
         Map<String, Long> leaseOfKey = new HashMap<>();
         for (long revision = ChangeLog.FIRST_REVISION + 1; revision <= log.last(); revision++) {
             for (KeyVersion event : log.at(revision)) {
-                Long before = leaseOfKey.put(event.key(), event.lease());
-                if (!event.exists() && before != null && lives.containsKey(before)) {
-                    seenGone(before, log.reportedAt(revision));
+                Long previousLease = leaseOfKey.put(event.key(), event.lease());
+                if (!event.exists() && previousLease != null && lives.containsKey(previousLease)) {
+                    seenGone(previousLease, log.reportedAt(revision));
                 }
             }
         }

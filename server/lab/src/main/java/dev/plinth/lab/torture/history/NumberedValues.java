@@ -32,7 +32,8 @@ public final class NumberedValues {
 
     /**
      * The number of the write that a value belongs to; {@link #DAMAGED} if there is no such write.
-     * Returns 0 for an empty value, which only the client library's recipes write.
+     * Returns 0 for an empty value, which is only written by calls that are not recorded, such as
+     * those of the client library's locks.
      */
     static long number(Bytes value) {
         if (value.isEmpty()) {
@@ -62,6 +63,8 @@ public final class NumberedValues {
     }
 
     private static int paddingLength(long number) {
+        // Hash the number to 31 bits. The lowest four choose a long padding once in sixteen, and
+        // the others its length.
         int mixed = (int) ((number * 0x9E3779B97F4A7C15L) >>> 33);
         return (mixed & 15) == 0
                 ? (mixed >>> 4) % LONG_PADDING_MAX

@@ -35,15 +35,20 @@ public sealed interface Observation {
     }
 
     /**
-     * A list of all keys with a prefix.
+     * A list of all keys with a prefix has returned exactly these items.
      *
-     * @param digest of all items, by {@link #digest}
+     * @param digest the hash of all items, from {@link Observation#digest(Iterable)}
      */
     record Keys(String prefix, int count, long digest) implements Observation {
         @Override
         public @Nullable String contradiction(NavigableMap<String, KeyVersion> store) {
             Iterable<KeyVersion> actual =
-                    store.subMap(prefix, true, prefix + Character.MAX_VALUE, false).values();
+                    store.subMap(
+                                    prefix,
+                                    /* fromInclusive= */ true,
+                                    prefix + Character.MAX_VALUE,
+                                    /* toInclusive= */ false)
+                            .values();
             int found = 0;
             for (KeyVersion _ : actual) {
                 found++;
@@ -66,7 +71,7 @@ public sealed interface Observation {
         }
     }
 
-    /** Depends on every field of every item, and on their order. */
+    /** Returns a hash that depends on every field of every item, and on their order. */
     static long digest(Iterable<KeyVersion> items) {
         long digest = 0;
         for (KeyVersion item : items) {

@@ -7,14 +7,16 @@ import java.util.Locale;
  * A call that a client has made in a torture round, and its outcome. {@link StoreCheck} checks all
  * of them after the round.
  *
- * @param member that was asked
- * @param begin nanoseconds since the start of the round
+ * @param client the number of the client
+ * @param member the name of the member that was asked
+ * @param what the description of the call for the report
+ * @param begin when the client sent the call, in nanoseconds since the start of the round
  * @param end when the client learned the outcome
- * @param revision in the response; 0 without a response
+ * @param revision the revision in the response; 0 without a response
  * @param mayBeStale whether the client accepted a stale read
  * @param observations what the call reveals about the store
  * @param changes what it changes if it takes effect; none for a read
- * @param error message, or empty
+ * @param error the status code and message of a failure; empty after a success
  */
 public record Operation(
         int client,
@@ -42,8 +44,8 @@ public record Operation(
     /**
      * A key that is written or deleted.
      *
-     * @param value number of the new value; 0 for a deletion
-     * @param lease that the key is attached to; 0 for none
+     * @param value the number that identifies the new value; 0 for a deletion
+     * @param lease the lease that the key is attached to; 0 for none
      */
     public record Change(String key, long value, long lease) {
         public boolean isDeletion() {

@@ -14,9 +14,9 @@ final class RealTimeOrder {
     private final @Nullable Operation[] newestBefore;
 
     /**
-     * Computes this for a history.
+     * Finds the result of {@link #newestBefore(int)} for each operation of a history.
      *
-     * @param operations sorted by begin
+     * @param operations all operations, sorted by the time at which they began
      */
     RealTimeOrder(List<Operation> operations) {
         List<Operation> ended =
@@ -41,7 +41,7 @@ final class RealTimeOrder {
 
     /**
      * The operation with the newest revision among those that ended before the operation with this
-     * index began.
+     * index began; null if there is none. Only successful operations count.
      */
     @Nullable Operation newestBefore(int index) {
         return newestBefore[index];

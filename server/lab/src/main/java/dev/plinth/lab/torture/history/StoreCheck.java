@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * every response names the revision at which it was given, and watchers report what each revision
  * changed. So this class checks a single order, in time proportional to the length of the history.
  * The order is by revision; within a revision, the write that created it comes first, then the
- * reads by begin.
+ * reads in the order in which they began.
  *
  * <p>The order explains the history if
  *
@@ -59,17 +59,26 @@ public final class StoreCheck {
     private final List<Operation> operations;
     private final RealTimeOrder realTime;
 
-    /** Answered writes by revision. */
+    /** The successful writes, by revision. */
     private final Map<Long, Operation> writes = new HashMap<>();
 
-    /** The other writes by value, as indexes into {@link #operations}. */
+    /**
+     * The puts that were refused or have an unknown outcome, by the number of their value, as
+     * indexes into {@link #operations}.
+     */
     private final Map<Long, Integer> unknownByValue = new HashMap<>();
 
-    /** The other deletions by key, as indexes into {@link #operations}. */
+    /**
+     * The deletions that were refused or have an unknown outcome, by key, as indexes into {@link
+     * #operations}.
+     */
     private final Map<String, Deque<Integer>> unknownDeletions = new HashMap<>();
 
     private final Map<Long, Long> revisionOfValue = new HashMap<>();
+
+    /** The keys as they are at the revision that {@link #run} has reached. */
     private final NavigableMap<String, KeyVersion> store = new TreeMap<>();
+
     private int lateWrites;
     private long latestNanos;
 
@@ -89,7 +98,7 @@ public final class StoreCheck {
         return lateWrites;
     }
 
-    /** The longest delay of such a write. The true one may be longer. */
+    /** The longest delay of one of the {@link #lateWrites()}. The true one may be longer. */
     public long latestNanos() {
         return latestNanos;
     }
@@ -114,6 +123,7 @@ public final class StoreCheck {
         reads.sort(Comparator.comparingLong(Operation::revision));
         int next = 0;
         long last = log.last();
+        // The latest time at which a successful call with a smaller revision began.
         long newestBegin = 0;
         for (long revision = ChangeLog.FIRST_REVISION; revision <= last; revision++) {
             if (revision > ChangeLog.FIRST_REVISION) {
@@ -128,6 +138,7 @@ public final class StoreCheck {
                 newestBegin = Math.max(newestBegin, reads.get(next).begin());
             }
         }
+        // The remaining reads name revisions that no watcher has reported.
         for (Operation read : reads.subList(next, reads.size())) {
             violations.add(
                     DURABLE,
@@ -151,6 +162,10 @@ public final class StoreCheck {
         }
     }
 
+    /**
+     * Returns an action that notes a change of the failed operation with this index, which may have
+     * taken effect all the same.
+     */
     private java.util.function.Consumer<Change> recordUnknown(int index) {
         return change -> {
             if (change.isDeletion()) {
@@ -161,7 +176,7 @@ public final class StoreCheck {
         };
     }
 
-    /** Rule 4. */
+    /** Checks rule 4: a call is not placed before one that had ended when it began. */
     private void checkTime(int index) {
         Operation each = operations.get(index);
         Operation before = realTime.newestBefore(index);
@@ -186,8 +201,13 @@ public final class StoreCheck {
         }
     }
 
-    /** Rule 4 for events: a call reflects every change that a watcher had got before it began. */
+    /**
+     * Checks rule 4 for events: a call reflects every change that a watcher had got before it
+     * began.
+     */
     private void checkEvents(Operation call) {
+        // The first revision that the call did not see. A write saw the store before its own
+        // revision.
         long unseen = call.isWrite() ? call.revision() : call.revision() + 1;
         if (!call.mayBeStale() && log.reportedAt(unseen) < call.begin()) {
             violations.add(
@@ -207,11 +227,11 @@ public final class StoreCheck {
         List<KeyVersion> events = log.at(revision);
         Operation write = writes.get(revision);
         if (write == null) {
-            write = origin(revision, events, newestBegin);
+            write = findFailedWrite(revision, events, newestBegin);
         }
         if (write != null) {
             checkObservations(write);
-            if (!isAllOf(write.changes(), events)) {
+            if (!matchExactly(write.changes(), events)) {
                 violations.add(
                         DURABLE,
                         events.isEmpty()
@@ -229,7 +249,7 @@ public final class StoreCheck {
         }
     }
 
-    private static boolean isAllOf(List<Change> changes, List<KeyVersion> events) {
+    private static boolean matchExactly(List<Change> changes, List<KeyVersion> events) {
         return changes.size() == events.size()
                 && changes.stream().allMatch(change -> events.stream().anyMatch(change::matches));
     }
@@ -280,25 +300,28 @@ public final class StoreCheck {
     }
 
     /**
-     * The unanswered write that made these changes. Null if a lease ended, or if nothing explains
-     * them.
+     * Finds and checks the write that made the changes of a revision although its client got no
+     * success. Returns null if a lease ended or the keys are not recorded. If nothing explains the
+     * changes, it reports a violation and returns null too.
      */
-    private @Nullable Operation origin(long revision, List<KeyVersion> events, long newestBegin) {
+    private @Nullable Operation findFailedWrite(
+            long revision, List<KeyVersion> events, long newestBegin) {
         if (!events.isEmpty() && events.getFirst().key().startsWith(UNRECORDED)) {
-            // The client library's recipes write these keys, and their calls are not in the
-            // history.
+            // The calls that write these keys are not in the history.
             return null;
         }
         if (events.isEmpty()) {
             violations.addAt(
-                    0,
+                    /* time= */ 0,
                     "a watch reports every change once, in order",
                     "no watcher reported revision " + revision);
             return null;
         }
         KeyVersion first = events.getFirst();
         Integer index =
-                first.exists() ? unknownByValue.get(first.value()) : deletion(first, revision);
+                first.exists()
+                        ? unknownByValue.get(first.value())
+                        : takeUnknownDeletion(first, revision);
         if (index == null) {
             if (!isEndOfLease(events)) {
                 violations.addAt(
@@ -335,8 +358,8 @@ public final class StoreCheck {
     }
 
     /**
-     * A call with a smaller revision began at {@code newestBegin}, so the write took effect after
-     * that.
+     * Counts a write as late if it took effect after its call had ended. A call with a smaller
+     * revision began at {@code newestBegin}, so the write took effect after that time.
      */
     private void recordDelay(Operation write, long newestBegin) {
         if (newestBegin > write.end()) {
@@ -346,10 +369,11 @@ public final class StoreCheck {
     }
 
     /**
-     * Finds an unanswered deletion of the key that had begun by then. If there are several, any of
-     * them will do: each could also explain any later deletion.
+     * Finds a deletion of the key whose outcome is unknown and that can have made this revision,
+     * and removes it from the candidates. Returns its index; null if there is none. If there are
+     * several, any of them will do: each could also explain any later deletion.
      */
-    private @Nullable Integer deletion(KeyVersion event, long revision) {
+    private @Nullable Integer takeUnknownDeletion(KeyVersion event, long revision) {
         Deque<Integer> candidates = unknownDeletions.get(event.key());
         if (candidates == null) {
             return null;
@@ -365,6 +389,7 @@ public final class StoreCheck {
         return null;
     }
 
+    /** Whether the events only delete keys that all had the same lease. */
     private boolean isEndOfLease(List<KeyVersion> events) {
         long lease = 0;
         for (KeyVersion event : events) {
@@ -380,7 +405,7 @@ public final class StoreCheck {
         return true;
     }
 
-    /** Rule 3. */
+    /** Checks rule 3: what a call saw matches {@link #store}. */
     private void checkObservations(Operation operation) {
         for (Observation observation : operation.observations()) {
             String contradiction = observation.contradiction(store);

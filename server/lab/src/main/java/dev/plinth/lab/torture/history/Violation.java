@@ -7,12 +7,14 @@ import java.util.Locale;
  * A finding of {@code plinth torture}: a member has broken a promise of etcd, such as that an
  * acknowledged write is kept.
  *
- * @param promise in a few words
+ * @param promise the broken promise, in a few words
+ * @param text what has happened
  * @param time when it was noticed, in nanoseconds since the start of the round; the report shows
  *     what happened around then
- * @param operations calls that prove it
+ * @param operations the calls that prove it
  */
 public record Violation(String promise, String text, long time, List<Operation> operations) {
+    /** Creates a violation that these calls prove. Its time is the end of the last of them. */
     public static Violation of(String promise, String text, Operation... operations) {
         long time = 0;
         for (Operation each : operations) {

@@ -23,7 +23,10 @@ public final class Violations {
         this.onAdd = onAdd;
     }
 
-    /** The violations in one keyspace. They are added here too, with its name. */
+    /**
+     * Returns a collector for the violations in one keyspace. It also adds each of them to this
+     * one, with the keyspace's name.
+     */
     public Violations inKeyspace(String name) {
         return new Violations(each ->
                 add(
@@ -50,6 +53,7 @@ public final class Violations {
         add(Violation.at(time, promise, text));
     }
 
+    /** Returns the violations that were kept, which are the first {@code KEPT_MAX}. */
     public synchronized List<Violation> first() {
         return List.copyOf(kept);
     }

@@ -10,11 +10,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The writes that a {@link Tenant}'s keyspace must contain, because they were acknowledged or read,
  * and those that it may contain, because they were sent. Each write has its own number and key, so
- * one that takes effect late hides no other.
+ * a write that takes effect late overwrites no other.
  */
 final class Contents {
     private final Set<Long> certain = new TreeSet<>();
     private final Set<Long> possible = new TreeSet<>();
+
+    /** The lowest revision that the keyspace may have now. */
     private long revision;
 
     static String key(long number) {
@@ -31,8 +33,8 @@ final class Contents {
     }
 
     /**
-     * The contents after this snapshot has been restored over a keyspace. The keyspace's revision
-     * must not go back.
+     * Returns the expected contents after a snapshot with these contents has been restored over a
+     * keyspace with the {@code former} ones. The restore must raise the revision above both.
      */
     Contents replacing(Contents former) {
         Contents copy = copy();
@@ -40,10 +42,12 @@ final class Contents {
         return copy;
     }
 
+    /** Notes that a write is about to be sent, so the keyspace may contain it from now on. */
     void sending(long number) {
         possible.add(number);
     }
 
+    /** Notes that a write was acknowledged, so the keyspace must contain it from now on. */
     void acknowledged(long number, long atRevision) {
         certain.add(number);
         revision = Math.max(revision, atRevision);

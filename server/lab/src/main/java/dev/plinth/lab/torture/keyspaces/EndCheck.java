@@ -45,7 +45,7 @@ record EndCheck(ActiveKeyspace keyspace) {
         List<String> hashes = new ArrayList<>();
         for (TortureMember member : keyspace.members()) {
             try (PlinthClient client = member.newClient(keyspace.port())) {
-                // The member has applied the revision once this returns.
+                // Once this linearizable read returns, the member has applied the revision.
                 var _ = client.kv().range(Range.key(KEY));
                 hashes.add(Integer.toUnsignedString(client.maintenance().hash(revision)));
             }

@@ -10,26 +10,32 @@ import org.jspecify.annotations.Nullable;
 /**
  * What the cluster's list of keyspaces must contain, according to the acknowledged changes of one
  * {@link Tenant}. Each creation or restore makes a new raft group. At most one of the tenant's
- * groups is live, and the others are deleted and kept, or purged.
+ * groups is <em>live</em>, which means that it serves. The others are deleted: either
+ * <em>kept</em>, so that they can be undeleted, or <em>purged</em> with their files.
  */
 final class Expectations {
-    /** A raft group, as its last change has left it. */
+    /**
+     * A raft group: its entry in the list after its last change, and the writes that it must
+     * contain.
+     */
     record Group(KeyspaceEntry entry, Contents contents) {}
 
     private @Nullable Group live;
     private final List<Group> kept = new ArrayList<>();
+
+    /** The cluster IDs of the purged groups. */
     private final Set<String> purged = new HashSet<>();
 
     @Nullable Group live() {
         return live;
     }
 
-    /** The deleted groups that can come back. */
+    /** Returns the deleted groups that can be undeleted. */
     List<Group> kept() {
         return List.copyOf(kept);
     }
 
-    /** The group serves now. One that it replaces keeps its files. */
+    /** Records that a group serves now. If it replaces another live group, that one is kept. */
     void activated(Group group) {
         if (live != null && !live.entry().id().equals(group.entry().id())) {
             kept.add(live);

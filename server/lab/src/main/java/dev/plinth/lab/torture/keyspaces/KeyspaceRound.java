@@ -34,11 +34,13 @@ import org.jspecify.annotations.Nullable;
  * which keep creating, changing and deleting them.
  */
 public final class KeyspaceRound implements AutoCloseable {
+    /** How many more tenants there are than lasting keyspaces. */
     private static final int MORE_TENANTS = 2;
+
     private static final int LOG_LINES_MAX = 5;
     private static final String RECOVERS = "every keyspace serves on every member";
 
-    private final int count;
+    private final int lastingCount;
     private final List<TortureMember> members;
     private final Path folder;
     private final LongSupplier clock;
@@ -51,24 +53,24 @@ public final class KeyspaceRound implements AutoCloseable {
     private final CountDownLatch stop = new CountDownLatch(1);
 
     /**
-     * Creates nothing yet.
+     * Reserves the ports, and creates no keyspace yet.
      *
-     * @param count of the keyspaces that last
+     * @param lastingCount how many keyspaces last for the whole round
      * @param clock nanoseconds since the start of the round
      */
     public KeyspaceRound(
-            int count,
+            int lastingCount,
             List<TortureMember> members,
             Path folder,
             Violations violations,
             LongSupplier clock)
             throws IOException {
-        this.count = count;
+        this.lastingCount = lastingCount;
         this.members = members;
         this.folder = folder;
         this.clock = clock;
         this.operatorLog = new OperatorLog(folder, violations, clock);
-        this.ports = FreePorts.reserve(count + (count + MORE_TENANTS) * Tenant.PORTS);
+        this.ports = FreePorts.reserve(lastingCount + (lastingCount + MORE_TENANTS) * Tenant.PORTS);
     }
 
     /**
@@ -77,7 +79,7 @@ public final class KeyspaceRound implements AutoCloseable {
      * @throws IOException if they do not
      */
     public List<ActiveKeyspace> create() throws IOException, InterruptedException {
-        for (int i = 0; i < count; i++) {
+        for (int i = 0; i < lastingCount; i++) {
             String name = "lasting" + (i + 1);
             int port = ports.get(i);
             String complaint = Eventually.await(() -> create(name, port));
@@ -92,6 +94,11 @@ public final class KeyspaceRound implements AutoCloseable {
         return List.copyOf(lasting);
     }
 
+    /**
+     * Makes one attempt for {@link Eventually}. If the keyspace is active, it adds it to {@code
+     * lasting} and returns null. Otherwise it asks for the creation and returns a complaint, so
+     * that the next attempt looks again.
+     */
     private @Nullable String create(String name, int port) throws IOException {
         KeyspaceApi api = new KeyspaceApi(members.getFirst());
         for (KeyspaceEntry entry : api.currentReport().keyspaces()) {
@@ -108,7 +115,7 @@ public final class KeyspaceRound implements AutoCloseable {
      * Starts the tenants.
      *
      * @param launcher the path of {@code plinth}
-     * @param onBug gets a failure of this program
+     * @param onBug gets an exception that shows a bug in this tool, not in a member
      */
     public void start(
             String launcher,
@@ -116,8 +123,8 @@ public final class KeyspaceRound implements AutoCloseable {
             SplittableRandom random,
             Consumer<RuntimeException> onBug) {
         SnapshotCommands commands = new SnapshotCommands(launcher, reaper);
-        for (int i = 0; i < count + MORE_TENANTS; i++) {
-            int port = ports.get(count + i * Tenant.PORTS);
+        for (int i = 0; i < lastingCount + MORE_TENANTS; i++) {
+            int port = ports.get(lastingCount + i * Tenant.PORTS);
             Tenant tenant =
                     new Tenant(i + 1, port, members, commands, folder, operatorLog, random.split());
             tenants.add(tenant);
@@ -129,6 +136,7 @@ public final class KeyspaceRound implements AutoCloseable {
         try {
             boolean isOver = false;
             while (!isOver) {
+                // A step returns how long to pause before the next.
                 isOver = stop.await(tenant.step().toMillis(), TimeUnit.MILLISECONDS);
             }
         } catch (InterruptedException _) {
@@ -138,7 +146,7 @@ public final class KeyspaceRound implements AutoCloseable {
         }
     }
 
-    /** Lets each tenant end its step. */
+    /** Stops the tenants, and waits until each has ended its current step. */
     public void stop() throws InterruptedException {
         stop.countDown();
         for (Thread thread : threads) {
@@ -149,23 +157,27 @@ public final class KeyspaceRound implements AutoCloseable {
     /** Checks all keyspaces, once all faults are over. Returns whether they serve. */
     public boolean settle() throws InterruptedException {
         for (Tenant tenant : tenants) {
-            if (!holds(RECOVERS, Eventually.await(tenant::finish))) {
+            if (!checkPromise(RECOVERS, Eventually.await(tenant::finish))) {
                 return false;
             }
         }
         List<KeyspaceEntry> active = new ArrayList<>();
-        if (!holds(RECOVERS, Eventually.await(() -> listActive(active)))) {
+        if (!checkPromise(RECOVERS, Eventually.await(() -> listActive(active)))) {
             return false;
         }
         for (KeyspaceEntry entry : active) {
-            if (!holds(RECOVERS, new EndCheck(new ActiveKeyspace(entry, members)).run())) {
+            if (!checkPromise(RECOVERS, new EndCheck(new ActiveKeyspace(entry, members)).run())) {
                 return false;
             }
         }
         return true;
     }
 
-    private @Nullable String listActive(List<KeyspaceEntry> into) throws IOException {
+    /**
+     * Adds the active keyspaces to {@code active} and returns null, or returns what is still wrong
+     * with the list.
+     */
+    private @Nullable String listActive(List<KeyspaceEntry> active) throws IOException {
         List<KeyspaceEntry> listed = listed();
         if (listed.stream().anyMatch(each -> each.state() == Keyspace.State.CREATING)) {
             return "a creation does not end: " + listed;
@@ -173,7 +185,7 @@ public final class KeyspaceRound implements AutoCloseable {
         if (!lasting.stream().map(ActiveKeyspace::entry).allMatch(listed::contains)) {
             return "a lasting keyspace is missing or has changed: " + listed;
         }
-        listed.stream().filter(each -> !each.isDeleted()).forEach(into::add);
+        listed.stream().filter(each -> !each.isDeleted()).forEach(active::add);
         return null;
     }
 
@@ -182,7 +194,8 @@ public final class KeyspaceRound implements AutoCloseable {
     }
 
     /**
-     * Deletes the tenants' keyspaces, and checks that nothing of them stays. Clients must be gone.
+     * Deletes the tenants' keyspaces, and checks that the members free their files, descriptors and
+     * threads. The round's clients must be closed before.
      */
     public void checkLeaks() throws InterruptedException {
         String complaint =
@@ -192,12 +205,12 @@ public final class KeyspaceRound implements AutoCloseable {
                             tenant.leave();
                         }
                     }
-                    return leak();
+                    return findLeak();
                 });
-        var _ = holds("a member frees what it no longer needs", complaint);
+        var _ = checkPromise("a member frees what it no longer needs", complaint);
     }
 
-    private @Nullable String leak() throws IOException {
+    private @Nullable String findLeak() throws IOException {
         List<String> ids = lasting.stream().map(each -> each.entry().id()).toList();
         for (Map.Entry<TortureMember, MemberResources> before : resourcesBefore.entrySet()) {
             String leak =
@@ -215,7 +228,8 @@ public final class KeyspaceRound implements AutoCloseable {
         LogCheck check =
                 new LogCheck(Instant.now().minusNanos(clock.getAsLong()), disturbances.all());
         for (TortureMember member : members) {
-            // A killed process may have left half a character.
+            // Read as ISO 8859-1, which accepts any byte, because a killed process may have left
+            // half a UTF-8 character.
             try (Stream<String> lines =
                     Files.lines(member.logFile(), StandardCharsets.ISO_8859_1)) {
                 lines.filter(line -> check.isUnexpected(member.name(), line))
@@ -231,7 +245,7 @@ public final class KeyspaceRound implements AutoCloseable {
     /**
      * Reports a violation of the promise if there is a complaint. Returns true if there is none.
      */
-    private boolean holds(String promise, @Nullable String complaint) {
+    private boolean checkPromise(String promise, @Nullable String complaint) {
         if (complaint != null) {
             operatorLog.broken(promise, complaint);
         }
@@ -256,7 +270,7 @@ public final class KeyspaceRound implements AutoCloseable {
         }
     }
 
-    /** The operator's changes, for people. */
+    /** Returns a line for the report that counts the tenants' changes. */
     public String summary() {
         return operatorLog.summary();
     }

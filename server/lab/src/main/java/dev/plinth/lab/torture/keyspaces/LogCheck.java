@@ -16,11 +16,15 @@ import java.util.regex.Pattern;
  * @param start the start of the round, from which the faults' times count
  */
 record LogCheck(Instant start, List<Disturbance> disturbances) {
+    /**
+     * Matches a line of level error or worse. The groups are the local time, and the hours and
+     * minutes of its zone's offset.
+     */
     private static final Pattern ERROR =
             Pattern.compile(
                     "\"level\":\"(?:error|dpanic|panic|fatal)\",\"ts\":\"([^\"]+?)(Z|[+-]\\d\\d)(\\d\\d)?\"");
 
-    /** No fault explains these, at any level. */
+    /** Matches the signs of a bug, which no fault explains, at any log level. */
     private static final Pattern BUG =
             Pattern.compile(
                     "Exception in thread|AssertionError|OutOfMemoryError|StackOverflowError"
@@ -30,6 +34,7 @@ record LogCheck(Instant start, List<Disturbance> disturbances) {
     private static final Set<Fault.Kind> HARMFUL =
             Set.of(Fault.Kind.FULL_DISK, Fault.Kind.DAMAGE, Fault.Kind.REPLACE);
 
+    /** For how long after one of the {@link #HARMFUL} faults the member may still log errors. */
     private static final long AFTERMATH_NANOS = Duration.ofSeconds(30).toNanos();
 
     boolean isUnexpected(String member, String line) {
@@ -40,7 +45,7 @@ record LogCheck(Instant start, List<Disturbance> disturbances) {
         if (!error.find()) {
             return false;
         }
-        // The log writes an offset as +0100.
+        // The log writes a zone's offset as +0100, but the parser needs +01:00.
         String minutes = error.group(3) == null ? "" : ":" + error.group(3);
         Instant time = OffsetDateTime.parse(error.group(1) + error.group(2) + minutes).toInstant();
         long nanos = Duration.between(start, time).toNanos();

@@ -17,17 +17,24 @@ import org.jspecify.annotations.Nullable;
  * The threads, file descriptors and files that a member's process holds at one moment. A torture
  * round compares two of these to find what deleted keyspaces have leaked.
  *
- * @param threads their names
- * @param descriptors what each one refers to
+ * @param threads the names of the threads
+ * @param descriptors what each file descriptor refers to
  * @param files the files that it has mapped, and the folders of its keyspaces
  */
 record MemberResources(List<String> threads, List<String> descriptors, List<String> files) {
-    /** The JVM and the member start some threads for each core only when there is work. */
+    /**
+     * How many additional threads are no leak. The JVM and the member start some threads for each
+     * core only when there is work.
+     */
     private static final int SPARE_THREADS = 40 + 8 * Runtime.getRuntime().availableProcessors();
 
-    /** For each member: the idle connections between peers, and the files of the logs. */
+    /**
+     * How many additional descriptors are no leak, for each member and each keyspace. They are for
+     * idle connections between peers, and for the files of the logs.
+     */
     private static final int SPARE_DESCRIPTORS = 32;
 
+    /** Matches a path in a replica's folder. The group is the keyspace's cluster ID. */
     private static final Pattern REPLICA = Pattern.compile("/keyspaces/[-a-z0-9]+\\.([0-9a-f]+)");
 
     static MemberResources of(TortureMember member) throws IOException {
@@ -66,8 +73,10 @@ record MemberResources(List<String> threads, List<String> descriptors, List<Stri
     /**
      * Returns what has leaked, or null if nothing has.
      *
-     * @param before when the member had the same keyspaces, and had not worked yet
-     * @param ids of the keyspaces that exist
+     * @param before the member's resources when it had the same keyspaces, and had not served any
+     *     traffic yet
+     * @param ids the cluster IDs of the keyspaces that exist
+     * @param members the number of members in the cluster
      */
     @Nullable String leakSince(MemberResources before, Collection<String> ids, int members) {
         for (String file : Stream.concat(descriptors.stream(), files.stream()).toList()) {

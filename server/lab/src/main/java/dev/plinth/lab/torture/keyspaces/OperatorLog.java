@@ -53,12 +53,13 @@ final class OperatorLog {
         counts.merge(what, 1, Integer::sum);
     }
 
+    /** Reports a violation, and notes it in the file. */
     void broken(String promise, String text) {
         note("VIOLATION of \"%s\": %s".formatted(promise, text));
         violations.addAt(clock.getAsLong(), promise, text + "; see " + file.getFileName());
     }
 
-    /** The counts, for people. */
+    /** Returns the counts as a line for the report. */
     synchronized String summary() {
         return counts.entrySet().stream()
                 .map(each -> each.getValue() + " " + each.getKey())

@@ -16,6 +16,8 @@ import java.util.List;
  * Creates or restores a {@link Tenant}'s keyspace from a snapshot file. It runs {@code plinth ctl},
  * because that tool does part of the work. A command that fails throws an {@link IOException} with
  * its error message.
+ *
+ * @param launcher the path of {@code plinth}
  */
 record SnapshotCommands(String launcher, ProcessReaper reaper) {
     private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -44,7 +46,7 @@ record SnapshotCommands(String launcher, ProcessReaper reaper) {
                 new ProcessBuilder(command)
                         .redirectOutput(out.toFile())
                         .redirectError(errors.toFile());
-        // The user's own settings are meant for another cluster.
+        // Drop the user's ETCDCTL_ variables, which are meant for another cluster.
         builder.environment().keySet().removeIf(name -> name.startsWith("ETCDCTL_"));
         builder.environment().put("TMPDIR", String.valueOf(snapshot.getParent()));
         Process process = reaper.start(builder);
@@ -55,7 +57,7 @@ record SnapshotCommands(String launcher, ProcessReaper reaper) {
         } finally {
             process.destroyForcibly();
         }
-        // The tool prints the keyspaces under the same names as an outcome has.
+        // The tool's JSON has the same field names as an Outcome, so it can be decoded as one.
         return InsightCalls.decode(StringValue.of(Files.readString(out)), Outcome.class);
     }
 
@@ -65,6 +67,7 @@ record SnapshotCommands(String launcher, ProcessReaper reaper) {
      */
     static String reason(String errors) {
         int last = ("\n" + errors).lastIndexOf("\nError: ");
+        // Tenant.UNKNOWN is the phrase by which the tenant recognizes an unknown outcome.
         return last < 0
                 ? "ctl has named no error, so the change " + Tenant.UNKNOWN + ": " + errors.strip()
                 : "ctl: " + errors.substring(last).strip();

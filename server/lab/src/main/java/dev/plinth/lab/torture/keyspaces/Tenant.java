@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Simulates the owner of a keyspace during a torture round. In random steps, it creates the
  * keyspace, uses it, leaves it idle, changes, restores, deletes and undeletes it, and checks that
- * every acknowledged change holds. Its keyspaces use the same two ports, one after another.
+ * every acknowledged change holds. Its keyspaces use the same two ports, one after another. Each
+ * creation or restore makes a new raft <em>group</em>, and the one that serves is <em>live</em>.
  *
  * <p>A change whose outcome is unknown may take effect at any later time. So the tenant checks what
  * has become of it, deletes all its keyspaces, and goes on under a new name. Not thread-safe.
@@ -27,10 +28,13 @@ final class Tenant {
     static final int PORTS = 2;
     static final String CHANGES_HOLD = "an acknowledged change of a keyspace holds";
 
-    /** The words of a failure whose outcome is unknown, whichever cause it quotes. */
+    /**
+     * The phrase by which an error message says that the outcome is unknown. It overrides any
+     * refusal that the message quotes.
+     */
     static final String UNKNOWN = "may still take effect";
 
-    /** The words of the refusals that are known to change nothing. */
+    /** Phrases in the error messages of refusals, which are known to change nothing. */
     private static final List<String> REFUSALS =
             List.of(
                     "a new keyspace needs all members",
@@ -46,11 +50,17 @@ final class Tenant {
     private static final int IDLE_MILLIS_MAX = 12_000;
 
     private enum Step {
+        /** Check the contents, and write some keys. */
         VISIT,
+        /** Visit the keyspace, and then leave it alone for some seconds. */
         IDLE,
+        /** Change the port and the quota. */
         UPDATE,
+        /** Restore the saved snapshot, or save one if there is none. */
         RESTORE,
+        /** Delete the keyspace, and keep its files for an undelete. */
         DELETE,
+        /** Delete the keyspace with its files. */
         PURGE
     }
 
@@ -73,8 +83,9 @@ final class Tenant {
     /**
      * A change whose outcome is unknown.
      *
-     * @param fresh what a group contains if the change has made one
-     * @param keepsServing whether the name must have an active group in any case
+     * @param fresh the expected contents if the change has made another group live
+     * @param keepsServing whether a keyspace of this name must be active, whether or not the change
+     *     has happened
      */
     private record Doubt(Contents fresh, boolean keepsServing) {}
 
@@ -94,7 +105,9 @@ final class Tenant {
     private final Expectations expected = new Expectations();
     private int generation = 1;
     private @Nullable Doubt doubt;
-    private boolean mustClear;
+
+    /** Whether the tenant must delete all its keyspaces before it creates the next one. */
+    private boolean mustPurge;
 
     /** What {@link #snapshotFile} contains; null if it is unusable. */
     private @Nullable Contents saved;
@@ -102,7 +115,7 @@ final class Tenant {
     /**
      * Creates a tenant that has no keyspace yet.
      *
-     * @param number 1 for the first
+     * @param number the tenant's number, counted from 1
      */
     Tenant(
             int number,
@@ -152,21 +165,24 @@ final class Tenant {
         if (live == null) {
             return name() + " does not become active";
         }
-        client.visit(api.member(), live, 1);
+        client.visit(api.member(), live, /* writes= */ 1);
         return null;
     }
 
     /** Deletes all its keyspaces for good. */
     void leave() throws IOException {
         KeyspaceApi api = anyMember();
-        clear(api, api.currentReport().keyspaces());
+        purgeAll(api, api.currentReport().keyspaces());
     }
 
     private KeyspaceApi anyMember() {
         return new KeyspaceApi(members.get(random.nextInt(members.size())));
     }
 
-    /** Checks the list of keyspaces. Returns the live group, or takes a step towards one. */
+    /**
+     * Checks the list of keyspaces, and returns the live group. If there is none, or the last
+     * change is in doubt, it takes a step towards a new one and returns null.
+     */
     private @Nullable Group prepare(KeyspaceApi api) throws IOException, InterruptedException {
         List<KeyspaceEntry> listed = api.currentReport().keyspaces();
         if (doubt != null) {
@@ -181,10 +197,10 @@ final class Tenant {
             abandon();
         }
         Group live = expected.live();
-        if (mustClear) {
-            clear(api, listed);
+        if (mustPurge) {
+            purgeAll(api, listed);
         } else if (live == null) {
-            begin(api);
+            activateAny(api);
         }
         return live;
     }
@@ -193,7 +209,7 @@ final class Tenant {
      * Makes a keyspace active: it undeletes a kept one, creates one from the snapshot, or creates
      * an empty one.
      */
-    private void begin(KeyspaceApi api) throws InterruptedException {
+    private void activateAny(KeyspaceApi api) throws InterruptedException {
         List<Group> kept = expected.kept();
         Contents snapshot = saved;
         int port = anyPort();
@@ -245,7 +261,7 @@ final class Tenant {
                             () -> commands.restore(member, name(), snapshotFile));
                 }
             }
-            case DELETE, PURGE -> delete(api, live, step == Step.DELETE);
+            case DELETE, PURGE -> delete(api, live, /* isKept= */ step == Step.DELETE);
         }
         if (step == Step.VISIT && random.nextInt(4) == 0) {
             save(member, live);
@@ -253,13 +269,20 @@ final class Tenant {
     }
 
     private void save(TortureMember member, Group live) throws IOException {
+        // If saving fails, the file is unusable.
         saved = null;
         saved = client.save(member, live, snapshotFile);
     }
 
+    /** Makes a change after which a group with these contents must be live. */
     private void activate(String what, KeyspaceApi api, Contents contents, Call call)
             throws InterruptedException {
-        Outcome outcome = change(what, api, new Doubt(contents, expected.live() != null), call);
+        Outcome outcome =
+                change(
+                        what,
+                        api,
+                        new Doubt(contents, /* keepsServing= */ expected.live() != null),
+                        call);
         if (outcome != null) {
             expected.activated(new Group(Objects.requireNonNull(outcome.keyspace()), contents));
         }
@@ -268,7 +291,8 @@ final class Tenant {
     private void delete(KeyspaceApi api, Group live, boolean isKept) throws InterruptedException {
         Duration keep = isKept ? KEEP : Duration.ZERO;
         Call call = () -> api.delete(name(), live.entry().id(), keep);
-        if (change("delete", api, new Doubt(live.contents(), false), call) != null) {
+        if (change("delete", api, new Doubt(live.contents(), /* keepsServing= */ false), call)
+                != null) {
             expected.deleted(live, isKept);
             client.checkGone(api.member(), live);
         }
@@ -325,7 +349,7 @@ final class Tenant {
                     live != null && live.entry().id().equals(entry.id())
                             ? live.contents()
                             : open.fresh();
-            client.visit(member, new Group(entry, contents), 0);
+            client.visit(member, new Group(entry, contents), /* writes= */ 0);
         }
         abandon();
     }
@@ -335,16 +359,16 @@ final class Tenant {
         doubt = null;
         expected.forget();
         generation++;
-        mustClear = true;
+        mustPurge = true;
     }
 
-    private void clear(KeyspaceApi api, List<KeyspaceEntry> listed) throws IOException {
+    private void purgeAll(KeyspaceApi api, List<KeyspaceEntry> listed) throws IOException {
         for (KeyspaceEntry entry : listed) {
             if (entry.name().startsWith(prefix)) {
                 operatorLog.note("%s: deleting %s for good".formatted(entry.name(), entry.id()));
                 var _ = api.delete(entry.name(), entry.id(), Duration.ZERO);
             }
         }
-        mustClear = false;
+        mustPurge = false;
     }
 }

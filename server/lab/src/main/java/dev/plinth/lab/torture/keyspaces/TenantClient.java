@@ -38,7 +38,7 @@ final class TenantClient {
     /**
      * Creates the client, and does not connect yet.
      *
-     * @param tenant 1 for the first
+     * @param tenant the tenant's number, counted from 1
      */
     TenantClient(int tenant, OperatorLog operatorLog) {
         this.operatorLog = operatorLog;
@@ -48,7 +48,7 @@ final class TenantClient {
     /** Connects to the keyspace at a member, checks its contents, and makes some writes. */
     void visit(TortureMember member, Group group, int writes) throws IOException {
         try (PlinthClient client = member.newClient(group.entry().address().port())) {
-            read(client, member, group);
+            checkContents(client, member, group);
             for (int i = 0; i < writes; i++) {
                 long number = ++lastValue;
                 group.contents().sending(number);
@@ -56,7 +56,7 @@ final class TenantClient {
                         client.kv()
                                 .put(Bytes.of(Contents.key(number)), NumberedValues.of(number))
                                 .header();
-                requireSame(header, member, group);
+                requireSameKeyspace(header, member, group);
                 group.contents().acknowledged(number, header.revision());
                 operatorLog.note(
                         "%s: %s has acknowledged #%s at revision %s"
@@ -69,7 +69,7 @@ final class TenantClient {
     Contents save(TortureMember member, Group group, Path file) throws IOException {
         try (PlinthClient client = member.newClient(group.entry().address().port());
                 OutputStream out = Files.newOutputStream(file)) {
-            read(client, member, group);
+            checkContents(client, member, group);
             var _ =
                     client.with(CallOptions.DEFAULT.withDeadline(TortureMember.CALL_LIMIT))
                             .maintenance()
@@ -97,13 +97,14 @@ final class TenantClient {
                                 .formatted(acknowledger, name(group)));
             }
         } catch (EtcdException _) {
-            // That is right.
+            // A failure is expected, because the keyspace is gone.
         }
     }
 
-    private void read(PlinthClient client, TortureMember member, Group group) throws IOException {
+    private void checkContents(PlinthClient client, TortureMember member, Group group)
+            throws IOException {
         RangeResult result = client.kv().range(Range.prefix(Bytes.EMPTY));
-        requireSame(result.header(), member, group);
+        requireSameKeyspace(result.header(), member, group);
         String contradiction =
                 group.contents()
                         .contradiction(
@@ -120,7 +121,7 @@ final class TenantClient {
      * Throws if the response is from another keyspace. That is no violation: a member that lags
      * behind may still have the port's previous keyspace.
      */
-    private static void requireSame(Header header, TortureMember member, Group group)
+    private static void requireSameKeyspace(Header header, TortureMember member, Group group)
             throws IOException {
         if (!isOf(header, group)) {
             throw new IOException(

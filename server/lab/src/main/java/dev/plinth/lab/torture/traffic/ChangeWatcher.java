@@ -41,7 +41,8 @@ public final class ChangeWatcher implements AutoCloseable {
         this.log = log;
         this.violations = violations;
         this.clock = clock;
-        // No pings: if a busy machine answered one late, the client would reopen a watch that no
+        // Turn off keep-alive pings with a time of zero: if a busy machine answered one late, the
+        // client would reopen a watch that no
         // fault has hit.
         this.client =
                 member.clientBuilder().keepAlive(Duration.ZERO, Duration.ofSeconds(5)).build();
@@ -59,7 +60,7 @@ public final class ChangeWatcher implements AutoCloseable {
                     }
                 }
             } catch (EtcdException.Compacted e) {
-                compacted(e.compactRevision());
+                handleCompaction(e.compactRevision());
             } catch (EtcdException e) {
                 if (access.member().refusesAsLearner(e)) {
                     pause();
@@ -82,6 +83,7 @@ public final class ChangeWatcher implements AutoCloseable {
         }
     }
 
+    /** Passes the events to the change log, grouped by revision. */
     private void report(List<WatchItem> items) {
         long time = clock.getAsLong();
         int begin = 0;
@@ -107,7 +109,7 @@ public final class ChangeWatcher implements AutoCloseable {
      * has seen, so this watcher may have missed revisions. But if the revision that it needs next
      * is still there, the end of its watch is a violation.
      */
-    private void compacted(long compactRevision) {
+    private void handleCompaction(long compactRevision) {
         long position = log.position(member);
         if (compactRevision <= position + 1) {
             violations.addAt(

@@ -15,12 +15,12 @@ import java.util.random.RandomGenerator;
 final class CounterTraffic implements Traffic {
     private static final int KEYS = 5;
 
-    // Of 100 calls, the first 40 are reads, those up to 45 serializable reads, and so on. The rest
-    // are deletions.
-    private static final int READS = 40;
-    private static final int SERIALIZABLE_READS = 45;
-    private static final int INCREASES = 85;
-    private static final int WRITES = 98;
+    // A step draws a number below 100, and makes the call of the first bound that is above that
+    // number. From the last bound on, it deletes the key.
+    private static final int READS_BELOW = 40;
+    private static final int SERIALIZABLE_READS_BELOW = 45;
+    private static final int INCREASES_BELOW = 85;
+    private static final int WRITES_BELOW = 98;
 
     /** The state in which each client last saw each key. */
     private final Map<Integer, Map<String, KeyVersion>> seen = new ConcurrentHashMap<>();
@@ -30,23 +30,27 @@ final class CounterTraffic implements Traffic {
         RandomGenerator random = caller.random();
         String key = "counter/" + random.nextInt(KEYS);
         int choice = random.nextInt(100);
-        if (choice < READS) {
+        if (choice < READS_BELOW) {
             return remember(caller, caller.get(key));
         }
-        if (choice < SERIALIZABLE_READS) {
+        if (choice < SERIALIZABLE_READS_BELOW) {
             return caller.getSerializable(key).isPresent();
         }
-        if (choice < INCREASES) {
+        if (choice < INCREASES_BELOW) {
+            // A compare-and-swap: replace the key if it is still as this client last saw it.
             KeyVersion last = seenBy(caller).getOrDefault(key, KeyVersion.absent(key));
             return remember(caller, caller.replace(last, RecordingClient.NO_LEASE));
         }
-        return choice < WRITES ? caller.put(key, RecordingClient.NO_LEASE) : caller.delete(key);
+        return choice < WRITES_BELOW
+                ? caller.put(key, RecordingClient.NO_LEASE)
+                : caller.delete(key);
     }
 
     private Map<String, KeyVersion> seenBy(RecordingClient caller) {
         return seen.computeIfAbsent(caller.number(), _ -> new HashMap<>());
     }
 
+    /** Notes the state of a key that a call has returned. Returns whether the call was answered. */
     private boolean remember(RecordingClient caller, Optional<KeyVersion> item) {
         item.ifPresent(now -> seenBy(caller).put(now.key(), now));
         return item.isPresent();

@@ -31,7 +31,10 @@ public final class EndpointPicker {
         return current;
     }
 
-    /** Chooses one of the other members. Stays if there is none. */
+    /**
+     * Chooses a member other than {@code member} at random, if possible one that has not failed
+     * lately. Returns the current endpoint if there is no other member.
+     */
     Endpoint otherThan(String member, long now, RandomGenerator random) {
         List<Endpoint> others =
                 endpoints.stream().filter(endpoint -> !endpoint.member.equals(member)).toList();
@@ -47,6 +50,7 @@ public final class EndpointPicker {
         current = endpoint;
     }
 
+    /** Notes that the current member has failed a call, so that it is avoided for a while. */
     void failed(long now) {
         avoidedUntil.put(current.member, now + AVOID_NANOS);
     }

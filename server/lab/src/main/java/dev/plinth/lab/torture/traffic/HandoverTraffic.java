@@ -8,9 +8,9 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * Torture traffic that looks for members which respond with old knowledge. Clients learn something
- * from one member, and at once ask another one about it: a watch event, a new lease, or the end of
- * a lease. The reads are checked later, with the rest of the history.
+ * Torture traffic that looks for members which respond from an outdated state. Clients learn
+ * something from one member, and at once ask another one about it: a watch event, a new lease, or
+ * the end of a lease. The reads are checked later, with the rest of the history.
  */
 public final class HandoverTraffic implements Traffic {
     private static final String PROMISE = "all members know of a lease at once";
@@ -50,11 +50,15 @@ public final class HandoverTraffic implements Traffic {
             return true;
         }
         caller.moveTo(caller.otherThan(log.reporter(revision)));
-        // The revision of any response shows whether it reflects the event.
+        // The key does not matter: the response's revision shows whether the read reflects the
+        // event.
         return caller.get("handover").isPresent();
     }
 
-    /** Grants and revokes a lease at one member, and asks another one after each step. */
+    /**
+     * Grants and revokes a lease at one member, and after each of these steps checks that another
+     * member knows of it.
+     */
     void followLease(RecordingClient caller, Use use) {
         Endpoint granter = caller.endpoint();
         Endpoint other = caller.otherThan(granter.member());
@@ -63,8 +67,10 @@ public final class HandoverTraffic implements Traffic {
         Lease lease = granter.client().leases().grant(TTL);
         caller.moveTo(other);
         if (!finds(caller, use, lease)) {
-            boolean isEarly = caller.now() < sent + lease.ttl().toNanos();
-            if (isEarly && (use == Use.PUT || isOneTerm(firstTerm, granter, other))) {
+            // A missing lease is a violation only if it cannot have expired. A put goes through the
+            // log, so it must find the lease even after a change of leader.
+            boolean isWithinTtl = caller.now() < sent + lease.ttl().toNanos();
+            if (isWithinTtl && (use == Use.PUT || isOneTerm(firstTerm, granter, other))) {
                 report(lease, granter.member() + " granted", use, other, "did not find it");
             }
             return;
@@ -77,13 +83,17 @@ public final class HandoverTraffic implements Traffic {
         }
     }
 
-    /** The call that needs the new lease. */
+    /** The kind of call with which the other member is asked about the new lease. */
     enum Use {
         RENEWAL,
         TIME_TO_LIVE,
         PUT
     }
 
+    /**
+     * Makes a call with the lease at the client's current member, and returns false if that member
+     * does not know the lease.
+     */
     private static boolean finds(RecordingClient caller, Use use, Lease lease) {
         try {
             switch (use) {
@@ -91,7 +101,7 @@ public final class HandoverTraffic implements Traffic {
                     var _ = caller.client().leases().renewOnce(lease.id());
                 }
                 case TIME_TO_LIVE -> {
-                    var _ = caller.client().leases().info(lease.id(), false);
+                    var _ = caller.client().leases().info(lease.id(), /* withKeys= */ false);
                 }
                 case PUT -> {
                     return caller.put(LeaseTraffic.keyOf(lease), lease.id())
@@ -105,8 +115,9 @@ public final class HandoverTraffic implements Traffic {
     }
 
     /**
-     * Whether one leader has handled all calls. As in etcd, a leader that does not know of its
-     * successor yet responds from its own leases.
+     * Whether both members are still in {@code firstTerm}, so that one leader has handled all
+     * calls. As in etcd, a leader that does not know of its successor yet responds from its own
+     * leases.
      */
     private static boolean isOneTerm(long firstTerm, Endpoint granter, Endpoint other) {
         return term(granter) == firstTerm && term(other) == firstTerm;

@@ -23,7 +23,7 @@ import java.util.Optional;
  * ChangeLog}.
  */
 final class Informer implements AutoCloseable {
-    private static final String COMPLETE = "a watch reports every change once, in order";
+    private static final String WATCH_IS_COMPLETE = "a watch reports every change once, in order";
     private static final Duration CALL_LIMIT = Duration.ofSeconds(5);
     private static final long RETRY_MILLIS = 100;
 
@@ -49,7 +49,8 @@ final class Informer implements AutoCloseable {
         this.context = context;
         this.member = member;
         this.prefix = prefix;
-        // No pings: if a busy machine answered one late, the client would reopen a watch that no
+        // Turn off keep-alive pings with a time of zero: if a busy machine answered one late, the
+        // client would reopen a watch that no
         // fault has hit.
         this.client =
                 member.clientBuilder()
@@ -74,6 +75,7 @@ final class Informer implements AutoCloseable {
         }
     }
 
+    /** Records the changes after the revision of a list, until the watch ends. */
     private void watch(long revision) {
         periods.begin(revision);
         long opened = context.clock().getAsLong();
@@ -85,7 +87,7 @@ final class Informer implements AutoCloseable {
                 }
             }
         } catch (EtcdException.Compacted e) {
-            compacted(opened, e.compactRevision());
+            checkEndByCompaction(opened, e.compactRevision());
         } catch (EtcdException e) {
             if (!isClosing && !member.member().refusesAsLearner(e)) {
                 context.broken(
@@ -105,16 +107,17 @@ final class Informer implements AutoCloseable {
     }
 
     /**
-     * A watch that was never interrupted has missed nothing, even if its keys have not changed for
-     * long, so compaction must not end it. Faults interrupt watches, and so does a snapshot that
-     * the leader sends to a slow follower.
+     * Reports a violation if a compaction has ended a watch that nothing has interrupted. Such a
+     * watch has missed nothing, even if its keys have not changed for long, so compaction must not
+     * end it. Faults interrupt watches, and so does a snapshot that the leader sends to a slow
+     * follower.
      */
-    private void compacted(long opened, long revision) {
-        boolean isSteady =
+    private void checkEndByCompaction(long opened, long revision) {
+        boolean snapshotsNeedFault =
                 context.members().size() == 1
                         || context.limits().catchUpEntries() >= CATCH_UP_ENTRIES_MIN;
         long now = context.clock().getAsLong();
-        if (isSteady && !context.disturbances().isAnyBetween(opened, now)) {
+        if (snapshotsNeedFault && !context.disturbances().isAnyBetween(opened, now)) {
             context.broken(
                     "a watch ends as compacted only if it missed changes",
                     String.format(
@@ -135,7 +138,8 @@ final class Informer implements AutoCloseable {
         String difference = periods.difference(this::changesSince, QUIET_NANOS);
         if (difference != null) {
             context.broken(
-                    COMPLETE, "the watch of %s at %s %s".formatted(prefix, member, difference));
+                    WATCH_IS_COMPLETE,
+                    "the watch of %s at %s %s".formatted(prefix, member, difference));
         }
     }
 

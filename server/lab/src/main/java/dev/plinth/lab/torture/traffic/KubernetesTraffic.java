@@ -20,12 +20,12 @@ final class KubernetesTraffic implements Traffic {
     private static final int NODES = 10;
     private static final int SETTINGS = 3;
 
-    // Of 1,000 steps, the first 350 are reports of nodes, those up to 750 changes of pods, and so
-    // on. The rest change settings.
-    private static final int NODE_REPORTS = 350;
-    private static final int POD_CHANGES = 750;
-    private static final int POD_DELETIONS = 850;
-    private static final int LISTS = 997;
+    // A step draws a number below 1,000, and does the work of the first bound that is above that
+    // number. From the last bound on, it changes a setting.
+    private static final int NODE_REPORTS_BELOW = 350;
+    private static final int POD_CHANGES_BELOW = 750;
+    private static final int POD_DELETIONS_BELOW = 850;
+    private static final int LISTS_BELOW = 997;
 
     private final List<Informer> informers = new ArrayList<>();
 
@@ -52,25 +52,25 @@ final class KubernetesTraffic implements Traffic {
         RandomGenerator random = caller.random();
         int choice = random.nextInt(1000);
         String pod = namespace(random.nextInt(NAMESPACES)) + random.nextInt(PODS);
-        if (choice < NODE_REPORTS) {
+        if (choice < NODE_REPORTS_BELOW) {
             return change(caller, ROOT + "nodes/" + random.nextInt(NODES));
         }
-        if (choice < POD_CHANGES) {
+        if (choice < POD_CHANGES_BELOW) {
             return change(caller, pod);
         }
-        if (choice < POD_DELETIONS) {
+        if (choice < POD_DELETIONS_BELOW) {
             Optional<KeyVersion> seen = caller.get(pod);
             return seen.isPresent()
                     && (!seen.get().exists() || caller.remove(seen.get()).isPresent());
         }
-        return choice < LISTS
+        return choice < LISTS_BELOW
                 ? caller.list(namespace(random.nextInt(NAMESPACES))).isPresent()
                 : change(caller, setting(random.nextInt(SETTINGS)));
     }
 
     /**
-     * Reads a key and replaces it, again and again until no other client was faster. Returns false
-     * if a call got no response.
+     * Reads a key and replaces it with a compare-and-swap, which it repeats until no other client
+     * has changed the key in between. Returns false if a call got no response.
      */
     private static boolean change(RecordingClient caller, String key) {
         Optional<KeyVersion> seen = caller.get(key);

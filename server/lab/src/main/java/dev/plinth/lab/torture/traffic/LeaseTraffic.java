@@ -18,39 +18,45 @@ import java.util.random.RandomGenerator;
  */
 public final class LeaseTraffic implements Traffic {
     private static final String ROOT = "lease/";
-    private static final int TTL_MIN = 2;
-    private static final int TTL_MAX = 6;
+    private static final int TTL_SECONDS_MIN = 2;
+    private static final int TTL_SECONDS_MAX = 6;
     private static final long STEP_MILLIS = 20;
     private static final Duration END_LIMIT = Duration.ofSeconds(60);
 
     /** What the clients do with their leases. */
     public enum Usage {
         /** Each client has several leases, and often revokes one or lets it expire. */
-        CHURN(6, 900, 950),
+        CHURN(/* leasesPerClient= */ 6, /* renewalsBelow= */ 900, /* revocationsBelow= */ 950),
         /**
-         * One lease, renewed for as long as the member responds. A client that also grants and
-         * revokes would soon wait for a majority, and not renew at a leader that is cut off.
+         * Each client has one lease, and nearly always renews it. This tests renewals at a leader
+         * that is cut off from the others. A client that also granted and revoked leases would soon
+         * be stuck there, waiting for a majority.
          */
-        STEADY(1, 999, 999);
+        STEADY(/* leasesPerClient= */ 1, /* renewalsBelow= */ 999, /* revocationsBelow= */ 999);
 
-        private final int held;
+        private final int leasesPerClient;
 
-        // Of 1,000 steps, those below the first number renew a lease and those below the second
-        // revoke one. The rest leave one to expire.
-        private final int renewals;
-        private final int revocations;
+        // A step draws a number below 1,000. Below the first bound it renews a lease, and below the
+        // second it revokes one. Otherwise it leaves one to expire.
+        private final int renewalsBelow;
+        private final int revocationsBelow;
 
-        Usage(int held, int renewals, int revocations) {
-            this.held = held;
-            this.renewals = renewals;
-            this.revocations = revocations;
+        Usage(int leasesPerClient, int renewalsBelow, int revocationsBelow) {
+            this.leasesPerClient = leasesPerClient;
+            this.renewalsBelow = renewalsBelow;
+            this.revocationsBelow = revocationsBelow;
         }
     }
 
     private final Usage usage;
     private final TrafficContext context;
+
+    /** The leases that each client still renews, by the client's number. */
     private final Map<Integer, List<Lease>> live = new ConcurrentHashMap<>();
+
+    /** The member through which each lease was granted, by lease ID. */
     private final Map<Long, String> granters = new ConcurrentHashMap<>();
+
     private final LeaseLedger ledger = new LeaseLedger();
 
     public LeaseTraffic(TrafficContext context, Usage usage) {
@@ -63,13 +69,13 @@ public final class LeaseTraffic implements Traffic {
         List<Lease> own = live.computeIfAbsent(caller.number(), _ -> new ArrayList<>());
         RandomGenerator random = caller.random();
         Thread.sleep(random.nextLong(STEP_MILLIS));
-        if (own.size() < usage.held) {
+        if (own.size() < usage.leasesPerClient) {
             return grant(caller, own);
         }
         Lease lease = own.get(random.nextInt(own.size()));
         int choice = random.nextInt(1_000);
         try {
-            if (choice < usage.renewals) {
+            if (choice < usage.renewalsBelow) {
                 long sent = caller.now();
                 Duration ttl = caller.client().leases().renewOnce(lease.id());
                 ledger.acknowledged(lease.id(), caller.member(), sent, ttl);
@@ -77,22 +83,23 @@ public final class LeaseTraffic implements Traffic {
                 return true;
             }
             own.remove(lease);
-            if (choice < usage.revocations) {
+            if (choice < usage.revocationsBelow) {
                 ledger.revoking(lease.id(), caller.now());
                 lease.revoke();
             }
             return true;
         } catch (EtcdException.LeaseNotFound _) {
             own.remove(lease);
-            // As in etcd, a deposed leader may not know a lease that its successor has granted.
+            // As in etcd, a deposed leader may not know a lease that its successor has granted. So
+            // only the member that has granted the lease is believed.
             if (caller.member().equals(granters.get(lease.id()))) {
                 ledger.seenGone(lease.id(), caller.now());
             }
             return true;
         } catch (EtcdException _) {
             caller.failed();
-            // Mostly give the lease up, since a later renewal would hide that the cluster has lost
-            // the last acknowledged one.
+            // Give the lease up in three of four cases, since a later renewal would hide that the
+            // cluster has lost the last acknowledged renewal.
             if (random.nextInt(4) > 0) {
                 own.remove(lease);
             }
@@ -104,7 +111,7 @@ public final class LeaseTraffic implements Traffic {
         long sent = caller.now();
         Lease lease;
         try {
-            int seconds = caller.random().nextInt(TTL_MIN, TTL_MAX + 1);
+            int seconds = caller.random().nextInt(TTL_SECONDS_MIN, TTL_SECONDS_MAX + 1);
             lease = caller.client().leases().grant(Duration.ofSeconds(seconds));
         } catch (EtcdException _) {
             caller.failed();

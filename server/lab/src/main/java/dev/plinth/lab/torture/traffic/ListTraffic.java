@@ -7,9 +7,10 @@ import java.util.random.RandomGenerator;
  * keys change and history is compacted. A step returns whether its call was answered.
  */
 final class ListTraffic implements Traffic {
-    // Of 100 steps, the first 15 are lists, those up to 20 deletions. The rest are writes.
-    private static final int LISTS = 15;
-    private static final int DELETIONS = 20;
+    // A step draws a number below 100. Below the first bound it lists the keys, and below the
+    // second it deletes one. Otherwise it writes one.
+    private static final int LISTS_BELOW = 15;
+    private static final int DELETIONS_BELOW = 20;
 
     private final ManyKeys keys = new ManyKeys();
 
@@ -21,9 +22,11 @@ final class ListTraffic implements Traffic {
         }
         int choice = random.nextInt(100);
         String key = ManyKeys.key(random.nextInt(ManyKeys.COUNT));
-        if (choice < LISTS) {
+        if (choice < LISTS_BELOW) {
             return caller.list(ManyKeys.ROOT).isPresent();
         }
-        return choice < DELETIONS ? caller.delete(key) : caller.put(key, RecordingClient.NO_LEASE);
+        return choice < DELETIONS_BELOW
+                ? caller.delete(key)
+                : caller.put(key, RecordingClient.NO_LEASE);
     }
 }

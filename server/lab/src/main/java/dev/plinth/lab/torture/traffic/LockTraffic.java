@@ -23,10 +23,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class LockTraffic implements Traffic {
     private static final int LOCKS = 2;
-    private static final Duration SESSION = Duration.ofSeconds(4);
-    private static final Duration PATIENCE = Duration.ofSeconds(3);
+    private static final Duration SESSION_TTL = Duration.ofSeconds(4);
+    private static final Duration LOCK_TIMEOUT = Duration.ofSeconds(3);
 
-    /** A client notices the end of its session by a timer, which may be late. */
+    /**
+     * How long to wait before two holders count as a violation. A client notices the end of its
+     * session by a timer, which may be late.
+     */
     private static final long NOTICE_MILLIS = 1_500;
 
     private final TrafficContext context;
@@ -45,7 +48,7 @@ final class LockTraffic implements Traffic {
         try {
             Session session = session(caller);
             String name = StoreCheck.UNRECORDED + "lock-" + caller.random().nextInt(LOCKS) + "/";
-            Optional<Mutex.Held> held = session.mutex(Bytes.of(name)).tryLock(PATIENCE);
+            Optional<Mutex.Held> held = session.mutex(Bytes.of(name)).tryLock(LOCK_TIMEOUT);
             if (held.isPresent()) {
                 hold(caller, name, held.get());
             }
@@ -53,7 +56,8 @@ final class LockTraffic implements Traffic {
         } catch (EtcdException | SessionLostException _) {
             Session failed = sessions.remove(caller.number());
             if (failed != null) {
-                // Its lease expires, so that others get the locks that it may still have.
+                // Stop renewing the session. Its lease then expires, so that others get the locks
+                // that it may still have.
                 failed.orphan();
             }
             return false;
@@ -65,11 +69,12 @@ final class LockTraffic implements Traffic {
         if (known != null && known.isAlive()) {
             return known;
         }
-        Session opened = Session.open(caller.client(), SESSION);
+        Session opened = Session.open(caller.client(), SESSION_TTL);
         sessions.put(caller.number(), opened);
         return opened;
     }
 
+    /** Checks that no other client holds the lock, does some work, and releases the lock. */
     private void hold(RecordingClient caller, String name, Mutex.Held held)
             throws InterruptedException {
         Holder mine = new Holder(caller, held, caller.now());

@@ -16,10 +16,12 @@ import java.util.random.RandomGenerator;
  * a member cannot free old versions of its index.
  */
 final class LongKeyTraffic implements Traffic {
+    /** The lengths of the long keys, apart from a few bytes. */
     private static final int[] PADDINGS = {300, 5_000, 70_000, 500_000};
+
     private static final int KEYS_PER_PADDING = 3;
 
-    /** Finds the key with the largest value, many times over. */
+    /** A transaction that is slow because it sorts all small keys by their values, 100 times. */
     private static final Txn SLOW_READ =
             Txn.of(
                     Collections.nCopies(
@@ -29,11 +31,11 @@ final class LongKeyTraffic implements Traffic {
                                             .limit(1))
                             .toArray(Range[]::new));
 
-    // Of 100 steps, the first 5 read a long key, those up to 9 write one, and one deletes one. The
-    // rest write small keys.
-    private static final int READS = 5;
-    private static final int WRITES = 9;
-    private static final int DELETIONS = 10;
+    // A step draws a number below 100, and reads, writes or deletes a long key according to the
+    // first bound that is above that number. From the last bound on, it writes a small key.
+    private static final int READS_BELOW = 5;
+    private static final int WRITES_BELOW = 9;
+    private static final int DELETIONS_BELOW = 10;
 
     private final ManyKeys small = new ManyKeys();
     private final WriteBudget budget = new WriteBudget();
@@ -50,13 +52,17 @@ final class LongKeyTraffic implements Traffic {
         int choice = random.nextInt(100);
         int padding = PADDINGS[random.nextInt(PADDINGS.length)];
         String key = LongKeys.name(padding, (char) ('a' + random.nextInt(KEYS_PER_PADDING)));
-        if (choice < READS) {
+        if (choice < READS_BELOW) {
             return caller.get(key).isPresent();
         }
-        // Keys of all lengths take the same from the budget, or the short keys would leave nothing
+        // The budget limits the bytes of large writes. Keys of all lengths take the same amount
+        // from it, or the short keys would leave nothing
         // for the longest.
-        if (choice < DELETIONS && budget.take(PADDINGS[PADDINGS.length - 1] / 2, caller.now())) {
-            return choice < WRITES ? caller.put(key, RecordingClient.NO_LEASE) : caller.delete(key);
+        if (choice < DELETIONS_BELOW
+                && budget.take(PADDINGS[PADDINGS.length - 1] / 2, caller.now())) {
+            return choice < WRITES_BELOW
+                    ? caller.put(key, RecordingClient.NO_LEASE)
+                    : caller.delete(key);
         }
         return caller.put(ManyKeys.key(random.nextInt(ManyKeys.COUNT)), RecordingClient.NO_LEASE);
     }

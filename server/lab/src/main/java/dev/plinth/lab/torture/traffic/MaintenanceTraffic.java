@@ -24,12 +24,13 @@ public final class MaintenanceTraffic implements AutoCloseable {
     private final boolean defragments;
     private final RandomGenerator random;
     private final Thread thread;
-    private long compacted = ChangeLog.FIRST_REVISION;
+    private long lastCompactRevision = ChangeLog.FIRST_REVISION;
 
     /**
      * Starts at once, on a thread of its own.
      *
-     * @param defragments false to leave that to the members' autopilots
+     * @param defragments whether to defragment members; false to leave that to the members'
+     *     autopilots
      */
     public MaintenanceTraffic(
             List<StoreAccess> members, ChangeLog log, boolean defragments, RandomGenerator random) {
@@ -64,10 +65,11 @@ public final class MaintenanceTraffic implements AutoCloseable {
 
     private void compact(PlinthClient client) {
         long last = log.last();
-        if (last > compacted + 1) {
-            long revision = random.nextLong(compacted + 1, last + 1);
-            // Set first, because the call may succeed and its response be lost.
-            compacted = revision;
+        if (last > lastCompactRevision + 1) {
+            long revision = random.nextLong(lastCompactRevision + 1, last + 1);
+            // Record the revision before the call, because the call may succeed and its response be
+            // lost.
+            lastCompactRevision = revision;
             boolean waitsForDisk = random.nextBoolean();
             var _ = client.kv().compact(revision, waitsForDisk);
         }

@@ -24,8 +24,10 @@ final class ManyKeys {
         return created.get() < COUNT;
     }
 
-    /** Creates some more; returns false if no response came. */
+    /** Creates the next batch of keys; returns false if no response came. */
     boolean createSome(RecordingClient caller) {
+        // Clients that pass areMissing() at the same time may count beyond COUNT. They write the
+        // first keys again.
         int first = created.getAndAdd(BATCH) % COUNT;
         return caller.putAll(
                 IntStream.range(first, first + BATCH).mapToObj(ManyKeys::key).toList());

@@ -35,10 +35,13 @@ import java.util.random.RandomGenerator;
  * thread-safe.
  */
 public final class RecordingClient {
-    /** For keys that stay until they are deleted. */
+    /** The lease ID of keys that stay until they are deleted. */
     static final long NO_LEASE = 0;
 
-    /** Gives each client its own range of write numbers. */
+    /**
+     * The distance between the write numbers of two clients. Each write has a number of its own,
+     * which its value contains.
+     */
     private static final long CLIENT_STEP = 1_000_000_000_000L;
 
     private final int number;
@@ -51,7 +54,7 @@ public final class RecordingClient {
     /**
      * Creates a client.
      *
-     * @param number 1 for the first
+     * @param number the client's number, counted from 1
      * @param clock nanoseconds since the start of the round
      */
     public RecordingClient(
@@ -108,7 +111,9 @@ public final class RecordingClient {
         return clock.getAsLong();
     }
 
-    /** All calls so far. Read it only after the last call. */
+    /**
+     * Returns the calls so far. Other threads may read the list only after the client's last call.
+     */
     public List<Operation> history() {
         return history;
     }
@@ -120,40 +125,44 @@ public final class RecordingClient {
 
     /** Reads a key; empty if no response came. */
     Optional<KeyVersion> get(String key) {
-        return read(key, Range.key(LongKeys.key(key)), "get " + key, false);
+        return read(key, Range.key(LongKeys.key(key)), "get " + key, /* mayBeStale= */ false);
     }
 
     /** Reads a key from this member's own data, which may be stale. */
     Optional<KeyVersion> getSerializable(String key) {
-        return read(key, Range.key(LongKeys.key(key)).serializable(), "get --local " + key, true);
+        return read(
+                key,
+                Range.key(LongKeys.key(key)).serializable(),
+                "get --local " + key,
+                /* mayBeStale= */ true);
     }
 
     private Optional<KeyVersion> read(String key, Range range, String what, boolean mayBeStale) {
         return call(
                 what,
-                List.of(),
-                List.of(),
+                /* observations= */ List.of(),
+                /* changes= */ List.of(),
                 () -> client().kv().range(range),
                 (result, begin) -> {
-                    KeyVersion item = only(key, result);
+                    KeyVersion item = itemOrAbsent(key, result);
                     recordSuccess(
                             what,
                             begin,
                             result.header().revision(),
                             mayBeStale,
-                            seen(item),
-                            List.of());
+                            observationOf(item),
+                            /* changes= */ List.of());
                     return item;
                 });
     }
 
-    private static KeyVersion only(String key, RangeResult result) {
+    private static KeyVersion itemOrAbsent(String key, RangeResult result) {
         return result.items().isEmpty()
                 ? KeyVersion.absent(key)
                 : KeyVersion.of(result.items().getFirst());
     }
 
-    private static List<Observation> seen(KeyVersion item) {
+    private static List<Observation> observationOf(KeyVersion item) {
         return List.of(new Observation.Key(item));
     }
 
@@ -162,8 +171,8 @@ public final class RecordingClient {
         String what = "list " + prefix;
         return call(
                 what,
-                List.of(),
-                List.of(),
+                /* observations= */ List.of(),
+                /* changes= */ List.of(),
                 () -> client().kv().range(Range.prefix(Bytes.of(prefix))),
                 (result, begin) -> {
                     List<KeyVersion> items = result.items().stream().map(KeyVersion::of).toList();
@@ -173,9 +182,9 @@ public final class RecordingClient {
                             what,
                             begin,
                             result.header().revision(),
-                            false,
+                            /* mayBeStale= */ false,
                             List.of(observation),
-                            List.of());
+                            /* changes= */ List.of());
                     return items;
                 });
     }
@@ -198,7 +207,7 @@ public final class RecordingClient {
 
     /**
      * Writes a key in a transaction whose conditions always hold; returns false if no response
-     * came.
+     * came. {@code neverRun} is the operation of the other branch.
      */
     boolean putIf(String key, List<Cmp> conditions, Op neverRun) {
         long value = ++lastValue;
@@ -220,7 +229,7 @@ public final class RecordingClient {
         List<Put> puts = new ArrayList<>();
         for (String key : keys) {
             long value = ++lastValue;
-            changes.add(new Change(key, value, 0));
+            changes.add(new Change(key, value, /* lease= */ 0));
             puts.add(Put.of(LongKeys.key(key), NumberedValues.of(value)));
         }
         String what =
@@ -237,7 +246,7 @@ public final class RecordingClient {
             String what, List<Change> changes, Supplier<T> call, ToLongFunction<T> revision) {
         return call(
                         what,
-                        List.of(),
+                        /* observations= */ List.of(),
                         changes,
                         call,
                         (result, begin) -> {
@@ -245,8 +254,8 @@ public final class RecordingClient {
                                     what,
                                     begin,
                                     revision.applyAsLong(result),
-                                    false,
-                                    List.of(),
+                                    /* mayBeStale= */ false,
+                                    /* observations= */ List.of(),
                                     changes);
                             return true;
                         })
@@ -255,11 +264,11 @@ public final class RecordingClient {
 
     /** Deletes a key; returns false if no response came. */
     boolean delete(String key) {
-        List<Change> changes = List.of(new Change(key, 0, 0));
+        List<Change> changes = List.of(new Change(key, /* value= */ 0, /* lease= */ 0));
         String what = "delete " + key;
         return call(
                         what,
-                        List.of(),
+                        /* observations= */ List.of(),
                         changes,
                         () -> client().kv().delete(LongKeys.key(key)),
                         (result, begin) -> {
@@ -268,8 +277,8 @@ public final class RecordingClient {
                                     what,
                                     begin,
                                     result.header().revision(),
-                                    false,
-                                    existed ? List.of() : seen(KeyVersion.absent(key)),
+                                    /* mayBeStale= */ false,
+                                    existed ? List.of() : observationOf(KeyVersion.absent(key)),
                                     existed ? changes : List.of());
                             return true;
                         })
@@ -295,7 +304,9 @@ public final class RecordingClient {
      */
     Optional<KeyVersion> remove(KeyVersion seen) {
         return sendConditional(
-                seen, new Change(seen.key(), 0, 0), Delete.key(LongKeys.key(seen.key())));
+                seen,
+                new Change(seen.key(), /* value= */ 0, /* lease= */ 0),
+                Delete.key(LongKeys.key(seen.key())));
     }
 
     private Optional<KeyVersion> sendConditional(KeyVersion seen, Change change, Op op) {
@@ -314,7 +325,7 @@ public final class RecordingClient {
                         .orElse(Range.key(name));
         return call(
                 what,
-                seen(seen),
+                observationOf(seen),
                 List.of(change),
                 () -> client().kv().txn(txn),
                 (result, begin) -> recordConditional(seen, change, what, begin, result));
@@ -324,28 +335,29 @@ public final class RecordingClient {
             KeyVersion seen, Change change, String what, long begin, TxnResult result) {
         long revision = result.header().revision();
         if (result.succeeded()) {
+            // Deleting a key that does not exist changes nothing.
             boolean isChange = seen.exists() || !change.isDeletion();
             recordSuccess(
                     what,
                     begin,
                     revision,
-                    false,
-                    seen(seen),
+                    /* mayBeStale= */ false,
+                    observationOf(seen),
                     isChange ? List.of(change) : List.of());
             return change.isDeletion()
                     ? KeyVersion.absent(seen.key())
                     : seen.written(change.value(), revision, change.lease());
         }
-        KeyVersion current = only(seen.key(), result.range(0));
+        KeyVersion current = itemOrAbsent(seen.key(), result.range(0));
         recordSuccess(
                 what,
                 begin,
                 revision,
-                false,
+                /* mayBeStale= */ false,
                 List.of(
                         new Observation.Key(current),
                         new Observation.ChangedSince(seen.key(), seen.modRevision())),
-                List.of());
+                /* changes= */ List.of());
         return current;
     }
 
@@ -355,7 +367,8 @@ public final class RecordingClient {
     }
 
     /**
-     * Sends a call and records it.
+     * Sends a call, and turns to another member. It records a failure itself and returns an empty
+     * result. {@code onResponse} must record a success.
      *
      * @param observations what must have been true if the call took effect without a response
      * @param changes what the call changed in that case
@@ -399,7 +412,7 @@ public final class RecordingClient {
                         mayBeStale,
                         observations,
                         changes,
-                        ""));
+                        /* error= */ ""));
     }
 
     private void recordFailure(
@@ -421,8 +434,8 @@ public final class RecordingClient {
                         begin,
                         now(),
                         mayTakeEffect ? Outcome.UNKNOWN : Outcome.REFUSED,
-                        0,
-                        false,
+                        /* revision= */ 0,
+                        /* mayBeStale= */ false,
                         observations,
                         changes,
                         failure.code() + ": " + failure.getMessage()));

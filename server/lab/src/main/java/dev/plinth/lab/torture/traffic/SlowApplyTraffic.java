@@ -20,10 +20,15 @@ final class SlowApplyTraffic implements Traffic {
                     4,
                     Cmp.version(KeyRange.prefix(Bytes.of(ManyKeys.ROOT)))
                             .isLessThan(Long.MAX_VALUE));
+
+    /** The large value for the branch that is not taken. */
     private static final Bytes BALLAST = Bytes.copyOf(new byte[60 << 10]);
 
-    /** Of 100 steps. The rest are reads, which must wait for the backlog. */
-    private static final int WRITES = 85;
+    /**
+     * The percentage of the steps that write. The others read, and so must wait until the earlier
+     * entries are applied.
+     */
+    private static final int WRITE_PERCENT = 85;
 
     private final ManyKeys compared = new ManyKeys();
     private final WriteBudget budget = new WriteBudget();
@@ -35,7 +40,7 @@ final class SlowApplyTraffic implements Traffic {
             return compared.createSome(caller);
         }
         String key = "slow/" + caller.random().nextInt(KEYS);
-        if (onlyReads || caller.random().nextInt(100) >= WRITES) {
+        if (onlyReads || caller.random().nextInt(100) >= WRITE_PERCENT) {
             return caller.get(key).isPresent();
         }
         Bytes ballast = budget.take(BALLAST.size(), caller.now()) ? BALLAST : Bytes.EMPTY;

@@ -12,11 +12,15 @@ public interface Traffic extends AutoCloseable {
      */
     boolean step(RecordingClient caller) throws InterruptedException;
 
-    /** Called when the round's time is up. Clients go on until the last member has come back. */
+    /**
+     * Tells the traffic that the round's time is up, although its clients go on until the last
+     * member has come back. A traffic that overloads the members overrides this to stop doing so.
+     */
     default void endOverload() {}
 
     /**
-     * Waits for what must finish on its own, once all faults are over and no client makes calls.
+     * Waits for what the cluster must finish on its own, such as the expiry of leases. It is called
+     * once all faults are over and no client makes calls.
      */
     default void settle(RecordingClient caller) throws InterruptedException {}
 
@@ -25,7 +29,10 @@ public interface Traffic extends AutoCloseable {
         return 64 << 10;
     }
 
-    /** Checks what only this traffic knows. The change log is complete by then. */
+    /**
+     * Runs the checks that are specific to this traffic. The watchers have reported all changes by
+     * then.
+     */
     default void check() throws InterruptedException {}
 
     @Override

@@ -13,7 +13,7 @@ public enum TrafficKind {
     KUBERNETES,
     /** Leases with one key each. */
     LEASES,
-    /** Locks, using the client library's recipe. */
+    /** Locks, using the Java client's mutex. */
     LOCKS,
     /** Long lists of many keys. */
     LISTS,
@@ -26,6 +26,7 @@ public enum TrafficKind {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
+    /** Creates the traffic of this kind for one store. */
     public Traffic traffic(TrafficContext context) {
         return switch (this) {
             case COUNTERS -> new CounterTraffic();

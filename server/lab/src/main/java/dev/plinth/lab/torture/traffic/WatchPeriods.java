@@ -8,21 +8,22 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the watches of one {@link Informer} reported. Each watch is a period: it starts after the
- * revision of a list and ends with the next list. Thread-safe.
+ * Records what the watches of one {@link Informer} reported. An informer lists keys, watches them,
+ * and starts over when the watch ends. Each watch is a period: it starts after the revision of a
+ * list and ends with the next list. Thread-safe.
  */
 final class WatchPeriods {
     private record Period(long revision, List<KeyVersion> reported) {}
 
     private final List<Period> periods = new ArrayList<>();
 
-    /** A watch starts after a revision. The previous watch ends. */
+    /** Records that a watch starts after a revision, and that the previous watch has ended. */
     synchronized void begin(long revision) {
         periods.add(new Period(revision, new ArrayList<>()));
         notifyAll();
     }
 
-    /** The current watch reported changes. */
+    /** Records changes that the current watch has reported. */
     synchronized void reported(List<KeyVersion> items) {
         periods.getLast().reported.addAll(items);
         notifyAll();
@@ -30,9 +31,9 @@ final class WatchPeriods {
 
     /**
      * Compares what was reported with what happened. Waits for the current watch to report
-     * everything; if it ends meanwhile, the next one has to.
+     * everything; if that watch ends meanwhile, it waits for the next one instead.
      *
-     * @param changes all changes after a revision
+     * @param changes returns all changes after a revision
      * @param limitNanos how long a watch may take to report everything
      * @return the first difference; null if there is none
      */

@@ -11,7 +11,8 @@ final class WriteBudget {
     private long spent;
 
     /**
-     * Takes some bytes if they are available.
+     * Takes some bytes from the budget, and returns whether they were available. The budget grows
+     * with time, up to a maximum.
      *
      * @param now nanoseconds since the start of the round
      */

@@ -11,10 +11,10 @@ import java.util.Locale;
 import java.util.function.Consumer;
 
 /**
- * Decodes what {@link AppendEncoder} writes. An append is either a whole message, or only entries
- * and a commit index if it continues the previous append. Link heartbeats, which only keep the
- * connection alive, are skipped. The {@code take} methods return false if the next part of the
- * stream has not arrived completely.
+ * Decodes what {@link AppendEncoder} writes. An append is either a whole message, or a
+ * <em>following</em> one, which continues the previous append and so consists only of entries and a
+ * commit index. Link heartbeats, which only keep the connection alive, are skipped. The {@code
+ * take} methods return false if the next part of the stream has not arrived completely.
  */
 final class AppendDecoder implements StreamDecoder {
     /** The next part of the stream. */
@@ -39,7 +39,10 @@ final class AppendDecoder implements StreamDecoder {
 
     private long index;
     private long entriesLeft;
+
+    /** The size of the current append's entries so far, with their length fields. */
     private long entryBytes;
+
     private final List<Entry> entries = new ArrayList<>();
 
     AppendDecoder(long remoteId, long localId, long frameBytesMax) {
@@ -121,6 +124,7 @@ final class AppendDecoder implements StreamDecoder {
         expecting = Expecting.ENTRY;
     }
 
+    /** Builds the message of a following append, with the term and index of the previous one. */
     private void endFollowing(long commit, Consumer<Message> messages) {
         List<Entry> taken =
                 entries.size() == 1 ? List.of(entries.getFirst()) : List.copyOf(entries);

@@ -21,6 +21,7 @@ import java.util.List;
  * last index of the previous append, so a frame of type 1 omits them.
  */
 final class AppendEncoder implements StreamEncoder {
+    // The types of frames, in the order of the table above.
     static final int LINK_HEARTBEAT = 0;
     static final int FOLLOWING = 1;
     static final int WHOLE = 2;
@@ -61,6 +62,7 @@ final class AppendEncoder implements StreamEncoder {
         for (int i = 0; i < entries.size(); i++) {
             Entry entry = entries.get(i);
             out.writeLong(entry.encodedSize());
+            // A contiguous entry already has its header and data encoded in one array.
             if (entry.isContiguous()) {
                 Bytes encoded = entry.encoded();
                 out.writeBytes(encoded.array(), encoded.offset(), encoded.length());

@@ -4,8 +4,9 @@ import dev.plinth.raft.GatherSink;
 import io.netty.buffer.ByteBuf;
 
 /**
- * Copies the pieces of an encoded message to a socket's buffer. {@code share} offers memory that
- * could be sent without copying, but all messages that are waiting go out in one buffer.
+ * Copies the pieces of an encoded message to a socket's buffer. It also copies the pieces that
+ * {@code share} offers for sending without a copy, because all waiting messages go out in one
+ * buffer.
  */
 record BufferSink(ByteBuf out) implements GatherSink {
     @Override

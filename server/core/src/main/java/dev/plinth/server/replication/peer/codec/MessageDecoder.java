@@ -12,8 +12,8 @@ import java.util.function.Consumer;
  */
 public final class MessageDecoder implements StreamDecoder {
     /**
-     * Messages up to this size are read into a reused array. That covers all that have only numeric
-     * fields.
+     * Messages up to this size are read into a reused array. That covers all messages that have
+     * only numeric fields.
      */
     static final int SHORT_BYTES = 128;
 
@@ -51,6 +51,7 @@ public final class MessageDecoder implements StreamDecoder {
     }
 
     private static void pass(Message message, Consumer<Message> messages) {
+        // A WarmUpNotice has the form of a link heartbeat, but must not be dropped.
         if (!MessageEncoder.isLinkHeartbeat(message) || WarmUpNotice.is(message)) {
             messages.accept(message);
         }
@@ -63,7 +64,7 @@ public final class MessageDecoder implements StreamDecoder {
             if (!message.context().isEmpty()
                     || message.entries().size() + message.responses().size() > 0
                     || message.snapshot() != null) {
-                // The message refers to the array, so that cannot be reused.
+                // The message refers to the array, so the next message needs a new one.
                 shortBytes = new byte[SHORT_BYTES];
                 parser = new MessageParser(shortBytes);
             }
@@ -73,6 +74,7 @@ public final class MessageDecoder implements StreamDecoder {
         }
     }
 
+    /** Decodes one message without its length. The result may refer to the array. */
     public static Message message(byte[] encoded) throws StreamFormatException {
         try {
             return Message.decode(encoded, 0, encoded.length);

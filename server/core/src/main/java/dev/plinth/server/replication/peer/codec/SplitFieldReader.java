@@ -15,8 +15,8 @@ public final class SplitFieldReader {
     private static final int FIRST_BYTES = 64 << 10;
 
     /**
-     * The first allocation for a stream from a member that this one has dialled. It holds any entry
-     * within the default request limit.
+     * Replaces {@link #FIRST_BYTES} for a stream from a member that this one has dialled, and so
+     * trusts more. It holds any entry within the default request limit.
      */
     private static final int MEMBER_FIRST_BYTES = 2 << 20;
 
@@ -30,8 +30,8 @@ public final class SplitFieldReader {
     private int payloadLength = -1;
 
     /**
-     * How much to allocate only because the peer announces a length: one of the two constants
-     * above, or twice what it has already sent in one payload.
+     * The most that is allocated for a payload before its bytes have arrived. It starts as one of
+     * the two constants above, and grows to twice the size of the peer's largest payload so far.
      */
     private int trustedBytes = FIRST_BYTES;
 
@@ -39,6 +39,7 @@ public final class SplitFieldReader {
         this.payloadBytesMax = payloadBytesMax;
     }
 
+    /** Creates a reader for a stream that this member has opened to another one. */
     static SplitFieldReader ofStream(long payloadBytesMax) {
         SplitFieldReader reader = new SplitFieldReader(payloadBytesMax);
         reader.trustedBytes = MEMBER_FIRST_BYTES;
@@ -66,6 +67,7 @@ public final class SplitFieldReader {
         return number;
     }
 
+    /** Prepares {@link #readPayload} for a payload of this length. Throws if it is too long. */
     public void beginPayload(long length) throws StreamFormatException {
         if (length < 0 || length > payloadBytesMax) {
             throw new StreamFormatException(

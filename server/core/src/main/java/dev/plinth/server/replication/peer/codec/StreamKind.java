@@ -4,9 +4,9 @@ import dev.plinth.raft.WireForm;
 
 /** The two permanent streams that each member has to every other one. */
 public enum StreamKind {
-    /** All messages except appends. Also appends, while the other stream is down. */
+    /** Carries all messages except appends, and appends too while the append stream is down. */
     MESSAGE("message"),
-    /** Only appends, in a format that omits what the receiver already knows. */
+    /** Carries only appends, in a format that omits what the receiver already knows. */
     APPEND("msgapp");
 
     private final String path;

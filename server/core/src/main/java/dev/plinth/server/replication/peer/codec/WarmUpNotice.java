@@ -5,8 +5,9 @@ import dev.plinth.raft.MessageType;
 
 /**
  * Tells the reader of a message stream that the writer's process is still warming up (cold), or has
- * finished that (warm). It is a link heartbeat with a number in {@link Message#rejectHint}, so etcd
- * and older releases drop it. The writer of a new stream counts as warm until it says otherwise.
+ * finished that (warm). It is sent as a link heartbeat, the message that keeps an idle connection
+ * alive, with a number in {@link Message#rejectHint}. So etcd and older releases of Plinth drop it
+ * like any link heartbeat. The writer of a new stream counts as warm until it says otherwise.
  */
 public final class WarmUpNotice {
     private static final long COLD = 1;
@@ -18,6 +19,7 @@ public final class WarmUpNotice {
         return Message.of(MessageType.HEARTBEAT).rejectHint(isCold ? COLD : WARM).build();
     }
 
+    /** Whether the message is such a notice. */
     public static boolean is(Message message) {
         return MessageEncoder.isLinkHeartbeat(message)
                 && (message.rejectHint() == COLD || message.rejectHint() == WARM);

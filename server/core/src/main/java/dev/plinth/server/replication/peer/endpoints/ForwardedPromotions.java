@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Asks the leader over the network to promote a learner, and returns the members as they are after
- * that. Tries each of the leader's URLs until the request timeout. Some of the leader's responses
- * are final, such as that the learner is not ready; after other failures, it tries again.
+ * that. Tries each of the leader's URLs until the request timeout. Some refusals are final, for
+ * example that the learner is not ready. After other failures, it tries again.
  */
 public final class ForwardedPromotions implements ClusterOperations.LeaderPromotions {
     private static final long PAUSE_NANOS = 50_000_000L;
@@ -53,6 +53,7 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
         return call.result;
     }
 
+    /** One promotion with all its attempts. */
     private final class Call {
         private final String path;
         private final String token;
@@ -68,7 +69,7 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
         void attempt() {
             List<String> urls = leaderUrls();
             if (urls.isEmpty()) {
-                again();
+                retryOrTimeOut();
                 return;
             }
             long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
@@ -98,7 +99,7 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
 
         private void received(PeerHttp.@Nullable Response response) {
             if (response == null) {
-                again();
+                retryOrTimeOut();
                 return;
             }
             switch (response.status()) {
@@ -110,7 +111,7 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
                                 response.text().contains(PromotionEndpoint.NOT_READY)
                                         ? EtcdError.LEARNER_NOT_READY
                                         : EtcdError.MEMBER_NOT_LEARNER);
-                default -> again();
+                default -> retryOrTimeOut();
             }
         }
 
@@ -118,7 +119,7 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
             try {
                 result.complete(MemberJson.readList(text));
             } catch (IllegalArgumentException e) {
-                again();
+                retryOrTimeOut();
             }
         }
 
@@ -126,7 +127,7 @@ public final class ForwardedPromotions implements ClusterOperations.LeaderPromot
             result.completeExceptionally(RefusedException.of(reason));
         }
 
-        private void again() {
+        private void retryOrTimeOut() {
             if (deadlineNanos - clock.monotonicNanos() <= PAUSE_NANOS) {
                 refused(EtcdError.TIMEOUT);
                 return;

@@ -18,7 +18,9 @@ import dev.plinth.server.state.cluster.MemberIds;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Executor;
 
-/** {@code /members/hashkv}: lets other members compare their keys with this member's. */
+/**
+ * Serves {@code /members/hashkv}, which lets other members compare their keys with this member's.
+ */
 public final class HashEndpoint implements PeerRouter.Endpoint {
     static final String PATH = "/members/hashkv";
     private static final int REQUEST_BYTES_MAX = 64 << 10;
@@ -49,11 +51,12 @@ public final class HashEndpoint implements PeerRouter.Endpoint {
         if (!exchange.method().equals("GET")) {
             return RequestBody.ignored(() -> exchange.refuseMethod("GET"));
         }
-        String own = MemberIds.text(member.clusterId());
-        if (!exchange.headers().get(PeerHeaders.CLUSTER, own).equals(own)) {
+        String clusterId = MemberIds.text(member.clusterId());
+        // A request without the header is accepted.
+        if (!exchange.headers().get(PeerHeaders.CLUSTER, clusterId).equals(clusterId)) {
             return RequestBody.ignored(() -> exchange.refuse(412, "cluster ID mismatch"));
         }
-        exchange.responseHeader(PeerHeaders.CLUSTER, own);
+        exchange.responseHeader(PeerHeaders.CLUSTER, clusterId);
         return new WholeBody(
                 REQUEST_BYTES_MAX,
                 () -> exchange.refuse(400, "error reading body"),
@@ -99,7 +102,10 @@ public final class HashEndpoint implements PeerRouter.Endpoint {
         }
     }
 
-    /** Omits fields that are zero. Versions since 3.6 also include the hashed revision. */
+    /**
+     * Formats the response, without the fields that are zero. A member that runs as 3.6 or later
+     * also includes the hashed revision.
+     */
     private String json(HashResult hash) {
         StringBuilder json = new StringBuilder("{\"header\":{\"revision\":");
         json.append(hash.currentRevision()).append('}');

@@ -19,13 +19,16 @@ final class InFlightLimiter {
         void admitted(InFlightLimiter limiter);
     }
 
-    /** How many calls may step aside to find out whether the receiver answers others promptly. */
+    /**
+     * How many calls may step aside although no call was answered promptly. The calls that take
+     * their places find out whether the receiver is slow for all.
+     */
     private static final int PROBES = 64;
 
     private final SequencedSet<Waiter> waiting = new LinkedHashSet<>();
     private final int placesAside;
-    private int free;
-    private int aside;
+    private int freePlaces;
+    private int callsAside;
 
     /** How many calls were answered before they were overdue. */
     private long promptAnswers;
@@ -34,16 +37,23 @@ final class InFlightLimiter {
      * @param placesAside how many more calls may be in flight after {@link Place#stepAside}
      */
     InFlightLimiter(int places, int placesAside) {
-        this.free = places;
+        this.freePlaces = places;
         this.placesAside = placesAside;
     }
 
-    /** The place that a call has got, if it may give that up before it ends. */
+    /**
+     * Tracks a place that a call has already got from {@link #enter} or {@link Waiter#admitted}, so
+     * that the call can step aside. Creating this object takes no further place.
+     */
     final class Place {
         // Guarded by the limiter's lock.
         private boolean isAside;
-        private boolean isLeft;
+        private boolean isEnded;
         private boolean isOverdue;
+
+        /**
+         * The limiter's count of prompt answers when this call began, or last tried to step aside.
+         */
         private long promptAnswersSeen;
 
         Place() {
@@ -54,18 +64,21 @@ final class InFlightLimiter {
 
         /**
          * Gives this place to the next call, unless too many calls have stepped aside already. If
-         * no call was answered promptly since the last try, only a few may: more calls would not
-         * help a slow receiver.
+         * no call was answered promptly since the last try, the limit is only {@code PROBES}: more
+         * calls would not help a slow receiver.
          */
         void stepAside() {
             synchronized (InFlightLimiter.this) {
-                boolean othersPass = promptAnswers != promptAnswersSeen;
+                boolean othersWerePrompt = promptAnswers != promptAnswersSeen;
                 promptAnswersSeen = promptAnswers;
                 isOverdue = true;
-                if (isLeft || isAside || aside == placesAside || (!othersPass && aside >= PROBES)) {
+                if (isEnded
+                        || isAside
+                        || callsAside == placesAside
+                        || (!othersWerePrompt && callsAside >= PROBES)) {
                     return;
                 }
-                aside++;
+                callsAside++;
                 isAside = true;
             }
             leave();
@@ -86,9 +99,9 @@ final class InFlightLimiter {
          */
         void ended() {
             synchronized (InFlightLimiter.this) {
-                isLeft = true;
+                isEnded = true;
                 if (isAside) {
-                    aside--;
+                    callsAside--;
                     return;
                 }
             }
@@ -98,30 +111,33 @@ final class InFlightLimiter {
 
     /** Takes a place. Returns false if the call waits for one. */
     synchronized boolean enter(Waiter call) {
-        if (free == 0) {
+        if (freePlaces == 0) {
             waiting.add(call);
             return false;
         }
-        free--;
+        freePlaces--;
         return true;
     }
 
-    /** Stops waiting. A call that has been admitted must still leave. */
+    /**
+     * Removes a call from the queue. If it has already been admitted, it must still call {@link
+     * #leave}.
+     */
     synchronized void forget(Waiter call) {
         waiting.remove(call);
     }
 
-    /** Gives a place back. */
+    /** Gives a place back. The first waiting call gets it, if there is one. */
     void leave() {
-        Waiter next = next();
+        Waiter next = takeWaiterOrFreePlace();
         if (next != null) {
             next.admitted(this);
         }
     }
 
-    private synchronized @Nullable Waiter next() {
+    private synchronized @Nullable Waiter takeWaiterOrFreePlace() {
         if (waiting.isEmpty()) {
-            free++;
+            freePlaces++;
             return null;
         }
         return waiting.removeFirst();

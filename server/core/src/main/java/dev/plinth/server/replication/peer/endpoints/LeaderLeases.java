@@ -38,13 +38,16 @@ import org.jspecify.annotations.Nullable;
  * the network. Failed attempts are repeated after a pause until the request timeout, because the
  * leader may change.
  *
- * <p>Each request in flight needs a connection, and a handshake holds up the loop that carries raft
- * messages. So their number is limited, and the others wait. Each kind of request has its own limit
- * for each leader, so that neither requests for the remaining time nor a dead leader hold up
- * renewals.
+ * <p>Each request in flight needs a connection, and a handshake holds up the event loop that
+ * carries raft messages. So the number of requests in flight is limited, and the others wait. Each
+ * kind of request has its own limit for each leader, so that neither requests for the remaining
+ * time nor a dead leader hold up renewals.
  */
 public final class LeaderLeases implements LeaseCalls {
-    /** etcd's error of a member that is not the leader, and so does not know the remaining time. */
+    /**
+     * etcd's error text when a member is not the leader, and so does not know a lease's remaining
+     * time.
+     */
     static final String NOT_PRIMARY = "not a primary lessor";
 
     private static final long ATTEMPT_NANOS_MAX = 2_000_000_000L;
@@ -52,10 +55,10 @@ public final class LeaderLeases implements LeaseCalls {
     private static final int RESPONSE_BYTES_MAX = 100 << 20;
 
     /**
-     * The leader answers the renewal of an expired lease only once that is revoked. After this
+     * The leader answers the renewal of an expired lease only once the lease is revoked. After this
      * time, a renewal gives its place in the {@link InFlightLimiter} to the next one, so that a
-     * mass expiry does not end healthy leases. If the limiter does not allow that, it tries again
-     * at this interval.
+     * mass expiry does not end healthy leases. If the limiter does not allow that, the renewal
+     * offers its place again at this interval.
      */
     private static final long OVERDUE_NANOS = 250_000_000L;
 
@@ -64,19 +67,19 @@ public final class LeaderLeases implements LeaseCalls {
          * Renews a lease. The limit is enough for 5,000 renewals per second with a round trip of 50
          * ms.
          */
-        RENEWAL("/leases", 256, 1024),
+        RENEWAL("/leases", /* inFlightMax= */ 256, /* overdueMax= */ 1024),
         /** Asks for a lease's remaining time, without its keys. */
-        TIME("/leases/internal", 64, 0),
+        TIME("/leases/internal", /* inFlightMax= */ 64, /* overdueMax= */ 0),
         /**
          * Asks for a lease's keys. Only a few may be in flight, because the leader's memory budget
          * does not count these responses.
          */
-        KEYS("/leases/internal", 4, 0);
+        KEYS("/leases/internal", /* inFlightMax= */ 4, /* overdueMax= */ 0);
 
         final String path;
         final int inFlightMax;
 
-        /** How many overdue calls may be in flight beside those. */
+        /** How many overdue calls may be in flight in addition to {@code inFlightMax}. */
         final int overdueMax;
 
         Kind(String path, int inFlightMax, int overdueMax) {
@@ -86,7 +89,7 @@ public final class LeaderLeases implements LeaseCalls {
         }
     }
 
-    private record Way(long leaderId, Kind kind) {}
+    private record LimiterKey(long leaderId, Kind kind) {}
 
     private record Target(long leaderId, PeerUrl url) {}
 
@@ -102,10 +105,11 @@ public final class LeaderLeases implements LeaseCalls {
     private final long timeoutNanos;
     private final Clock clock;
     private final Executor reads;
-    private final Map<Way, InFlightLimiter> limiters = new ConcurrentHashMap<>();
+    private final Map<LimiterKey, InFlightLimiter> limiters = new ConcurrentHashMap<>();
 
     /**
-     * @param reads decodes lists of keys
+     * @param own serves the requests while this member is the leader
+     * @param reads the threads that decode lists of keys
      */
     public LeaderLeases(
             LocalMember member,
@@ -146,11 +150,12 @@ public final class LeaderLeases implements LeaseCalls {
                         withKeys ? Kind.KEYS : Kind.TIME,
                         request,
                         () -> own.timeToLive(id, withKeys),
-                        LeaderLeases::timeToLive)
+                        LeaderLeases::parseTimeToLive)
                 .start();
     }
 
-    private static LeaseTimeToLive timeToLive(byte[] body) throws InvalidProtocolBufferException {
+    private static LeaseTimeToLive parseTimeToLive(byte[] body)
+            throws InvalidProtocolBufferException {
         LeaseTimeToLiveResponse found =
                 LeaseInternalResponse.parseFrom(body).getLeaseTimeToLiveResponse();
         return new LeaseTimeToLive(
@@ -193,26 +198,28 @@ public final class LeaderLeases implements LeaseCalls {
             }
             List<String> urls = urls(leaderId);
             if (urls.isEmpty()) {
-                again();
+                retryOrTimeOut();
                 return;
             }
             target = new Target(leaderId, PeerUrl.of(urls.get(attempts++ % urls.size())));
             InFlightLimiter limiter =
                     limiters.computeIfAbsent(
-                            new Way(leaderId, kind),
-                            way ->
+                            new LimiterKey(leaderId, kind),
+                            key ->
                                     new InFlightLimiter(
-                                            way.kind().inFlightMax, way.kind().overdueMax));
+                                            key.kind().inFlightMax, key.kind().overdueMax));
             long left = Math.max(1, deadlineNanos - clock.monotonicNanos());
             if (limiter.enter(this)) {
-                // A paused leader does not respond, and there may already be another one.
+                // One attempt gets only part of the time, because a paused leader does not respond,
+                // and there may already be another one.
                 send(limiter, Math.min(left, ATTEMPT_NANOS_MAX));
                 return;
             }
+            // The call now waits until the limiter calls admitted(), or until its deadline.
             var deadline = dialer.nextLoop().schedule(this::timeOut, left, TimeUnit.NANOSECONDS);
             var _ =
                     result.whenComplete((_, _) -> {
-                        deadline.cancel(false);
+                        deadline.cancel(/* mayInterruptIfRunning= */ false);
                         limiter.forget(this);
                     });
         }
@@ -263,7 +270,7 @@ public final class LeaderLeases implements LeaseCalls {
                                     RESPONSE_BYTES_MAX)
                             .whenComplete((response, _) -> {
                                 if (overdue != null) {
-                                    overdue.cancel(false);
+                                    overdue.cancel(/* mayInterruptIfRunning= */ false);
                                 }
                                 if (response != null) {
                                     place.answered();
@@ -307,6 +314,7 @@ public final class LeaderLeases implements LeaseCalls {
             result.completeExceptionally(RefusedException.of(EtcdError.TIMEOUT));
         }
 
+        /** Handles the result of an attempt that this member has served itself, as the leader. */
         private void endedHere(@Nullable T value, @Nullable Throwable failure) {
             if (failure == null) {
                 result.complete(value);
@@ -318,7 +326,7 @@ public final class LeaderLeases implements LeaseCalls {
                             || reason.error() == EtcdError.LEADER_CHANGED
                             || NOT_PRIMARY.equals(reason.getMessage());
             if (isLeaderGone) {
-                again();
+                retryOrTimeOut();
             } else {
                 result.completeExceptionally(reason);
             }
@@ -330,17 +338,17 @@ public final class LeaderLeases implements LeaseCalls {
                 return;
             }
             if (response == null || response.status() != 200) {
-                again();
+                retryOrTimeOut();
                 return;
             }
             try {
                 result.complete(reader.read(response.body()));
             } catch (InvalidProtocolBufferException e) {
-                again();
+                retryOrTimeOut();
             }
         }
 
-        private void again() {
+        private void retryOrTimeOut() {
             if (deadlineNanos - clock.monotonicNanos() <= PAUSE_NANOS) {
                 timeOut();
                 return;

@@ -21,8 +21,9 @@ import dev.plinth.server.replication.peer.http.WholeBody;
 import dev.plinth.server.state.result.RefusedException;
 
 /**
- * {@code /leases} and {@code /leases/internal}: lets followers ask the leader about leases, because
- * only the leader knows their remaining time.
+ * Serves {@code /leases}, which renews a lease, and {@code /leases/internal}, which returns its
+ * remaining time. Followers send these requests to the leader, because only the leader tracks the
+ * leases' time.
  */
 public final class LeaseEndpoint implements PeerRouter.Endpoint {
     private static final int REQUEST_BYTES_MAX = 64 << 10;
@@ -77,7 +78,10 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
                             own.renew(id)
                                     .whenComplete((ttl, failure) -> {
                                         if (failure != null) {
-                                            refuse(exchange, RefusedException.of(failure), 400);
+                                            refuse(
+                                                    exchange,
+                                                    RefusedException.of(failure),
+                                                    /* otherStatus= */ 400);
                                             return;
                                         }
                                         respond(
@@ -99,7 +103,10 @@ public final class LeaseEndpoint implements PeerRouter.Endpoint {
                             own.timeToLive(id, request.getKeys(), found -> response(id, found))
                                     .whenComplete((body, failure) -> {
                                         if (failure != null) {
-                                            refuse(exchange, RefusedException.of(failure), 500);
+                                            refuse(
+                                                    exchange,
+                                                    RefusedException.of(failure),
+                                                    /* otherStatus= */ 500);
                                             return;
                                         }
                                         exchange.respond(200, PROTOBUF, body);

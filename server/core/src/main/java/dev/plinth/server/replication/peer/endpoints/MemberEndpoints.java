@@ -12,7 +12,7 @@ import dev.plinth.walio.io.Clock;
 import java.time.Instant;
 
 /**
- * Information about this member and the cluster: {@code /members}, {@code /version}, {@code
+ * Serves information about this member and the cluster: {@code /members}, {@code /version}, {@code
  * /downgrade/enabled}, {@code /raft/probing}.
  */
 public final class MemberEndpoints implements PeerRouter.Endpoint {
@@ -37,27 +37,28 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
         switch (exchange.path()) {
             case "/members" -> {
                 exchange.responseHeader(PeerHeaders.CLUSTER, MemberIds.text(member.clusterId()));
-                if (isGet(exchange)) {
+                if (requireGet(exchange)) {
                     exchange.respond(
                             200, PeerExchange.JSON, MemberJson.writeList(member.members()));
                 }
             }
             case "/version" -> {
-                if (isGet(exchange)) {
+                if (requireGet(exchange)) {
                     exchange.respond(200, PeerExchange.JSON, version());
                 }
             }
             case "/downgrade/enabled" -> {
                 exchange.responseHeader(PeerHeaders.CLUSTER, MemberIds.text(member.clusterId()));
-                if (isGet(exchange)) {
-                    downgradeEnabled(exchange);
+                if (requireGet(exchange)) {
+                    serveDowngradeEnabled(exchange);
                 }
             }
             default -> exchange.refuse(404, "404 page not found");
         }
     }
 
-    private static boolean isGet(PeerExchange exchange) {
+    /** Returns true for GET and HEAD. Responds to any other method with an error. */
+    private static boolean requireGet(PeerExchange exchange) {
         if (exchange.method().equals("GET") || exchange.method().equals("HEAD")) {
             return true;
         }
@@ -65,7 +66,7 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
         return false;
     }
 
-    private void downgradeEnabled(PeerExchange exchange) {
+    private void serveDowngradeEnabled(PeerExchange exchange) {
         member.readBarrier(
                 BarrierCallback.of(
                         () ->
@@ -95,7 +96,10 @@ public final class MemberEndpoints implements PeerRouter.Endpoint {
         return json.append("\"}").toString();
     }
 
-    /** Serves {@code /raft/probing}, for which {@link PeerRouter} calls this and not begin. */
+    /**
+     * Serves {@code /raft/probing}. {@link PeerRouter} calls this method directly, instead of
+     * {@link #begin}.
+     */
     void probe(PeerExchange exchange) {
         String now = Instant.ofEpochMilli(clock.wallMillis()).toString();
         exchange.respond(200, PeerExchange.TEXT, "{\"OK\":true,\"Now\":\"" + now + "\"}\n");

@@ -34,12 +34,17 @@ public enum PeerRoute {
     LEASES(Route.to(Access.ANYBODY, "/leases")),
     /** The remaining time and the keys of a lease, for a client of another member. */
     LEASES_INTERNAL(Route.to(Access.ANYBODY, "/leases/internal")),
-    /** The links that carry all keyspaces' raft messages, and each keyspace's own peer paths. */
+    /**
+     * The connections that carry all keyspaces' raft messages, and each keyspace's own peer paths.
+     */
     KEYSPACES(Route.to(Access.ANYBODY, "/plinth/keyspaces/*")),
-    /** What this member tells the stewards of the others. */
+    /**
+     * This member's report for the other members' stewards, which are the controllers that repair
+     * and maintain the cluster.
+     */
     STATE(Route.to(Access.ANYBODY, "/plinth/state")),
 
-    /** Whether this member can have keyspaces, and the state of its replica of one. */
+    /** Whether this member can have keyspaces, and the state of its replica of one keyspace. */
     CATALOG(Route.to(Access.ANYBODY, "/plinth/catalog")),
     /** Which replicas of keyspaces run here, lead, and have caught up. */
     REPLICAS(Route.to(Access.ANYBODY, "/plinth/replicas")),
@@ -49,9 +54,11 @@ public enum PeerRoute {
     REJOIN(Route.with("auto-repair", Access.CONFIRMED, "/plinth/members/rejoin")),
     /** Makes a repaired member a voter again. */
     VOTE(Route.with("auto-repair", Access.CONFIRMED, "/plinth/members/vote/*")),
-    /** What this member's autopilot tells the others. */
+    /**
+     * The report of this member's autopilot, which does routine maintenance, for the other members.
+     */
     AUTOPILOT(Route.with("autopilot", Access.ANYBODY, "/plinth/autopilot")),
-    /** What this pod of a StatefulSet tells the others. */
+    /** This member's report as a pod of a StatefulSet, for the other members. */
     POD(Route.with("stateful-set", Access.ANYBODY, "/plinth/pod"));
 
     private static final List<PeerRoute> ALL = List.of(values());

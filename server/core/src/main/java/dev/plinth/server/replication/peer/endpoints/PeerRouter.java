@@ -32,7 +32,9 @@ public final class PeerRouter implements PeerRequests {
     private final @Nullable PromotionEndpoint promotions;
     private final @Nullable HashEndpoint hashes;
 
+    /** The endpoints of extensions. */
     private final Map<PeerRoute, Endpoint> added = new EnumMap<>(PeerRoute.class);
+
     private final Log log;
 
     /**
@@ -86,7 +88,7 @@ public final class PeerRouter implements PeerRequests {
             case HASH -> begin(hashes, exchange);
             case KEYSPACES, STATE, CATALOG, REPLICAS, REPAIR, REJOIN, VOTE, AUTOPILOT, POD ->
                     begin(added.get(route), exchange);
-            case null -> begin(null, exchange);
+            case null -> begin(/* endpoint= */ null, exchange);
         };
     }
 
@@ -96,12 +98,16 @@ public final class PeerRouter implements PeerRequests {
                 : endpoint.begin(exchange);
     }
 
+    /**
+     * Checks the method, and the sender's cluster and version, before a path that carries raft's
+     * messages.
+     */
     private RequestBody beginRaft(Endpoint endpoint, String method, PeerExchange exchange) {
         // After a lost connection, a GET asks how much of a snapshot has arrived.
-        boolean asksForPart =
+        boolean isNamedSnapshotTransfer =
                 endpoint.equals(snapshots) && exchange.headers().contains(PeerHeaders.TRANSFER);
         if (!exchange.method().equals(method)
-                && !(asksForPart && exchange.method().equals("GET"))) {
+                && !(isNamedSnapshotTransfer && exchange.method().equals("GET"))) {
             return RequestBody.ignored(() -> exchange.refuseMethod(method));
         }
         exchange.responseHeader(PeerHeaders.CLUSTER, MemberIds.text(self.clusterId()));
@@ -113,6 +119,7 @@ public final class PeerRouter implements PeerRequests {
         if (refusal != null) {
             return RequestBody.ignored(() -> exchange.refuse(412, refusal));
         }
+        // Members that run etcd or Plinth up to 0.4.0 do not send the header ACCESS.
         if (!exchange.headers().contains(PeerHeaders.ACCESS) && gate.refusesOlderMembers()) {
             // This text makes the sender log a warning.
             return RequestBody.ignored(

@@ -15,8 +15,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code POST /members/promote/ID}: promotes a learner for a client of another member, because only
- * the leader can do that.
+ * Serves {@code POST /members/promote/ID}, which promotes a learner for a client of another member,
+ * because only the leader can do that.
  */
 public final class PromotionEndpoint implements PeerRouter.Endpoint {
     static final String PREFIX = "/members/promote/";

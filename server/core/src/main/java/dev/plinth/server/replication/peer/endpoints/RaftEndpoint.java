@@ -13,7 +13,7 @@ import dev.plinth.server.replication.peer.http.RequestBody;
 import dev.plinth.server.replication.peer.http.WholeBody;
 import java.util.List;
 
-/** {@code POST /raft}: receives a single message in the body. */
+/** Serves {@code POST /raft}, whose body is a single raft message. */
 final class RaftEndpoint implements PeerRouter.Endpoint {
     private final NettyPeerTransport transport;
     private final PeerContext peerContext;
@@ -29,7 +29,7 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
         return new WholeBody(
                 StreamDecoder.FRAME_BYTES_MAX,
                 () -> {
-                    sender(transport, exchange).failed();
+                    metricsOfSender(transport, exchange).failed();
                     exchange.refuseAndClose(400, "error reading raft message");
                 },
                 body -> received(exchange, body));
@@ -43,7 +43,8 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
         }
     }
 
-    static ReceiveMetrics sender(NettyPeerTransport transport, PeerExchange exchange) {
+    /** The metrics for the request's sender. Unknown senders share one set of metrics. */
+    static ReceiveMetrics metricsOfSender(NettyPeerTransport transport, PeerExchange exchange) {
         Long sender = PeerHeaders.sender(exchange.headers());
         return transport.received(sender == null ? 0 : sender);
     }
@@ -54,12 +55,14 @@ final class RaftEndpoint implements PeerRouter.Endpoint {
             message = Message.decode(body, 0, body.length);
         } catch (RaftDecodeException e) {
             log().warn("failed to unmarshal Raft message", "error", e.getMessage());
-            sender(transport, exchange).failed();
+            metricsOfSender(transport, exchange).failed();
             exchange.refuse(400, "error unmarshalling raft message");
             return;
         }
-        transport.received(message.from()).received(body.length);
-        // The empty callback: a sender of single messages does not need to be slowed down.
+        ReceiveMetrics senderMetrics = transport.received(message.from());
+        senderMetrics.received(body.length);
+        // The callback runs when raft has taken the message, so that a sender can be slowed down.
+        // It is empty, because a sender of single messages needs no slowing down.
         boolean isTaken =
                 transport.gate().admits(message)
                         && peerContext.receiver().receive(List.of(message), () -> {});

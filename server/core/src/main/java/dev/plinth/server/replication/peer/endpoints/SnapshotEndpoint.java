@@ -26,8 +26,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code POST /raft/snapshot}: receives a length, a message of that length, and then a database
- * until the end of the body.
+ * Serves {@code POST /raft/snapshot}. It receives a length, raft's message of that length, and then
+ * a database until the end of the body.
  *
  * <p>A separate thread writes to the disk. If too many bytes are waiting for it, we stop reading
  * from the socket. We respond when the file is durable and raft has received the message.
@@ -38,11 +38,13 @@ import org.jspecify.annotations.Nullable;
 public final class SnapshotEndpoint implements PeerRouter.Endpoint {
     private static final long MESSAGE_BYTES_MAX = 64L << 20;
     private static final long WAITING_BYTES_MAX = 4L << 20;
+
+    /** Tells the writing thread that no more data will arrive. */
     private static final ByteBuf END = Unpooled.EMPTY_BUFFER;
 
     private final PeerContext peerContext;
     private final MessageFilter gate;
-    private final Function<PeerExchange, ReceiveMetrics> senders;
+    private final Function<PeerExchange, ReceiveMetrics> metricsOfSender;
     private final SnapshotSink sink;
     private final SnapshotParts parts;
 
@@ -53,11 +55,14 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 sink,
                 exchange -> {
                     RaftEndpoint.noteSender(transport, exchange);
-                    return RaftEndpoint.sender(transport, exchange);
+                    return RaftEndpoint.metricsOfSender(transport, exchange);
                 });
     }
 
-    /** For a member that has no transport of its own. The caller checks the request's headers. */
+    /**
+     * Creates an endpoint without a {@link NettyPeerTransport}, as a keyspace needs it. The caller
+     * checks the request's headers.
+     */
     public SnapshotEndpoint(PeerContext peerContext, MessageFilter gate, SnapshotSink sink) {
         this(peerContext, gate, sink, _ -> peerContext.metrics().strangers());
     }
@@ -66,10 +71,10 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
             PeerContext peerContext,
             MessageFilter gate,
             SnapshotSink sink,
-            Function<PeerExchange, ReceiveMetrics> senders) {
+            Function<PeerExchange, ReceiveMetrics> metricsOfSender) {
         this.peerContext = peerContext;
         this.gate = gate;
-        this.senders = senders;
+        this.metricsOfSender = metricsOfSender;
         this.sink = sink;
         this.parts = new SnapshotParts(peerContext.snapshots().threads());
     }
@@ -82,6 +87,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         return new Reception(exchange);
     }
 
+    /** Tells the sender how many bytes of an interrupted transfer have arrived. */
     private void tellPart(PeerExchange exchange) {
         String transfer = exchange.headers().get(PeerHeaders.TRANSFER, "");
         if (parts.closeIfArriving(transfer)) {
@@ -97,11 +103,15 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         exchange.done();
     }
 
+    /** Receives the body of one POST request. */
     private final class Reception implements RequestBody {
         private final PeerExchange exchange;
         private final Channel channel;
-        private final ReceiveMetrics sender;
+        private final ReceiveMetrics senderMetrics;
+
+        /** The sender's name for the transfer; null if the sender cannot resume. */
         private final @Nullable String transfer;
+
         private final SplitFieldReader head = new SplitFieldReader(MESSAGE_BYTES_MAX);
         private boolean isLengthRead;
         private @Nullable Message message;
@@ -123,7 +133,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         Reception(PeerExchange exchange) {
             this.exchange = exchange;
             this.channel = exchange.channel();
-            this.sender = senders.apply(exchange);
+            this.senderMetrics = metricsOfSender.apply(exchange);
             this.transfer = exchange.headers().get(PeerHeaders.TRANSFER);
         }
 
@@ -163,8 +173,8 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                     return;
                 }
                 message = read;
-                sender.received(encoded.length);
-                sender.snapshotBegun();
+                senderMetrics.received(encoded.length);
+                senderMetrics.snapshotBegun();
                 begunNanos = peerContext.clock().monotonicNanos();
             } catch (StreamFormatException e) {
                 refuse(400, "failed to decode raft message (" + e.getMessage() + ")");
@@ -200,7 +210,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
 
         private void refuse(int status, String text) {
             isRefused = true;
-            sender.snapshotMalformed();
+            senderMetrics.snapshotMalformed();
             exchange.refuseAndClose(status, text);
         }
 
@@ -216,7 +226,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
             synchronized (this) {
                 isEnded = true;
             }
-            write();
+            scheduleWrite();
         }
 
         @Override
@@ -224,7 +234,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
             synchronized (this) {
                 isAborted = true;
             }
-            write();
+            scheduleWrite();
         }
 
         private void enqueue(ByteBuf bytes) {
@@ -239,10 +249,11 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                     channel.config().setAutoRead(false);
                 }
             }
-            write();
+            scheduleWrite();
         }
 
-        private void write() {
+        /** Starts a task that writes the waiting data to the disk, unless one is running. */
+        private void scheduleWrite() {
             synchronized (this) {
                 if (isWriting) {
                     return;
@@ -268,7 +279,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
 
         private void save(ByteBuf bytes) throws IOException {
             try {
-                sender.received(bytes.readableBytes());
+                senderMetrics.received(bytes.readableBytes());
                 database().write(bytes.nioBuffer());
                 savedBytes += bytes.readableBytes();
             } finally {
@@ -294,8 +305,9 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
         }
 
         /**
-         * Call this when all data that will ever arrive is written. {@code isWriting} remains true,
-         * so no other thread does this again.
+         * Passes a complete snapshot to raft, or keeps an incomplete one for a later request. Call
+         * this when all data that will ever arrive is written. {@code isWriting} remains true, so
+         * no other thread does this again.
          */
         private void settle() throws IOException {
             boolean isComplete;
@@ -303,15 +315,19 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                 isComplete = isEnded && !isAborted;
             }
             if (isComplete) {
+                // keep() makes the file durable.
                 process(database().keep(snapshot()));
             } else {
-                leave();
-                ended(false);
+                keepPartOrDiscard();
+                ended(/* isTaken= */ false);
             }
         }
 
-        /** Keeps the received part, in case the sender continues. */
-        private void leave() {
+        /**
+         * Keeps the received part, in case the sender continues. Discards it if the transfer has no
+         * name.
+         */
+        private void keepPartOrDiscard() {
             IncomingDatabase open = database;
             if (transfer == null || open == null) {
                 discard();
@@ -326,10 +342,11 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
             }
             if (message != null) {
                 long now = peerContext.clock().monotonicNanos();
-                sender.snapshotEnded(isTaken, now - begunNanos);
+                senderMetrics.snapshotEnded(isTaken, now - begunNanos);
             }
         }
 
+        /** Returns the file that receives the database, and creates it on the first call. */
         private IncomingDatabase database() throws IOException {
             IncomingDatabase open = database;
             if (open == null) {
@@ -350,7 +367,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
 
         private void process(Snapshot kept) {
             Message read = message;
-            boolean isTaken = read != null && gate.admits(read) && take(read, kept);
+            boolean isTaken = read != null && gate.admits(read) && passToRaft(read, kept);
             ended(isTaken);
             if (isTaken) {
                 exchange.done();
@@ -359,9 +376,10 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
             }
         }
 
-        private boolean take(Message read, Snapshot kept) {
+        private boolean passToRaft(Message read, Snapshot kept) {
             Message complete = read.toBuilder().snapshot(kept).build();
-            // The callback would slow down a sender of many messages. There is only this one.
+            // The callback serves to slow down a sender of many messages. It is empty, because this
+            // request has only one.
             return peerContext.receiver().receive(List.of(complete), () -> {});
         }
 
@@ -382,7 +400,7 @@ public final class SnapshotEndpoint implements PeerRouter.Endpoint {
                     .log()
                     .warn("failed to save incoming database snapshot", "error", e.getMessage());
             discard();
-            ended(false);
+            ended(/* isTaken= */ false);
             channel.config().setAutoRead(true);
             exchange.refuseAndClose(500, "failed to save KV snapshot (" + e.getMessage() + ")");
         }

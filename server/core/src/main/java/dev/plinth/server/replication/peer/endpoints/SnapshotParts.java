@@ -47,7 +47,10 @@ final class SnapshotParts {
         underWay.remove(transfer, channel);
     }
 
-    /** Keeps the received part from this connection. Replaces any other part. */
+    /**
+     * Keeps the part that has arrived on this connection, and discards any part that was kept
+     * before.
+     */
     synchronized void keep(Part part, Channel channel) {
         end(part.transfer(), channel);
         discard(kept);
@@ -72,8 +75,8 @@ final class SnapshotParts {
     }
 
     /**
-     * Returns the part that ends at the offset, so that the transfer can continue there; null if
-     * there is none.
+     * Removes and returns the part that ends at the offset, so that the transfer can continue
+     * there; null if there is none.
      */
     synchronized @Nullable Part take(String transfer, long offset) {
         Part part = kept;

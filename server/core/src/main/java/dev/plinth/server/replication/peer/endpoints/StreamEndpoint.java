@@ -11,8 +11,8 @@ import io.netty.channel.Channel;
 import io.netty.handler.timeout.IdleStateHandler;
 
 /**
- * {@code GET /raft/stream/KIND/ID}: the member with this id opens a stream to read from. This
- * member then writes messages to it.
+ * Serves {@code GET /raft/stream/KIND/ID}, with which the member with this id opens a stream to
+ * read from. This member then writes messages to it.
  */
 final class StreamEndpoint implements PeerRouter.Endpoint {
     private static final String PREFIX = "/raft/stream/";
@@ -54,7 +54,8 @@ final class StreamEndpoint implements PeerRouter.Endpoint {
             return;
         }
         if (transport.peer(from) == null) {
-            // This member may only be behind. So remember where to send responses to messages.
+            // The sender may be a member that this one does not know yet, because its log is
+            // behind. So remember where to send the responses to the sender's messages.
             transport.addRemote(from, PeerHeaders.senderUrls(exchange.headers()));
             exchange.refuse(404, "error sender not found");
             return;
@@ -67,7 +68,7 @@ final class StreamEndpoint implements PeerRouter.Endpoint {
         StreamKind wanted = kind;
         // Do this after the current turn of the event loop. A member that was frozen finds a
         // connection for every attempt of its peers, and all but the last one are already closed.
-        // It notices that within this turn.
+        // The event loop notices that within this turn, so attach() skips them.
         exchange.channel().eventLoop().execute(() -> attach(exchange, from, wanted));
     }
 
@@ -76,8 +77,8 @@ final class StreamEndpoint implements PeerRouter.Endpoint {
             return;
         }
         Channel channel = exchange.beginStream();
-        // The reader sends nothing more, so its silence means nothing. Whether it is still there
-        // shows when it no longer accepts the heartbeats that StreamWriter sends.
+        // The reader sends nothing more, so its silence means nothing. StreamWriter detects a dead
+        // reader instead, when its heartbeats can no longer be written.
         channel.pipeline().remove(IdleStateHandler.class);
         if (!transport.attach(from, kind, channel)) {
             var _ = channel.close();

@@ -46,7 +46,10 @@ final class CallingConnection extends SimpleChannelInboundHandler<HttpObject> {
         this.onIdle = onIdle;
     }
 
-    /** Sends a request. If the caller completes {@code response} first, the connection ends. */
+    /**
+     * Sends a request. If the caller cancels or fails {@code response} before the response has
+     * arrived, the connection is closed.
+     */
     static void send(
             Channel channel,
             FullHttpRequest request,
@@ -97,7 +100,8 @@ final class CallingConnection extends SimpleChannelInboundHandler<HttpObject> {
             head = null;
             body = new ByteArrayOutputStream();
             // A connection is only kept if its request was served. A starting member refuses most
-            // requests, and release 0.3.0 goes on refusing them on the connections from that time.
+            // requests, and one that runs Plinth 0.3.0 goes on refusing them on the connections
+            // that were opened while it was starting.
             boolean isServed =
                     (response.status() == 200 || isUnknownLease(response)) && !awaited.isDone();
             if (mayKeep && isServed && HttpUtil.isKeepAlive(known)) {

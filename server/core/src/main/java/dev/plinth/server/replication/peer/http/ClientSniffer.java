@@ -11,8 +11,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The first handler of a connection to the peer port, until its first bytes arrive. Members speak
- * HTTP/1.1, so one that begins with HTTP/2's preface comes from a gRPC client.
+ * Detects gRPC clients on the peer port. It is the first handler of a connection, and removes
+ * itself when the first bytes arrive. Members speak HTTP/1.1, so a connection that begins with
+ * HTTP/2's preface comes from a gRPC client.
  */
 final class ClientSniffer extends ChannelInboundHandlerAdapter {
     private static final String PREFACE_START = "PRI ";
@@ -20,7 +21,8 @@ final class ClientSniffer extends ChannelInboundHandlerAdapter {
     private final Supplier<ListeningSocket.@Nullable Setup> clients;
 
     /**
-     * @param clients returns what serves a client; null while this port serves none
+     * @param clients returns the setup of a client's connection, or null while this port serves no
+     *     clients
      */
     ClientSniffer(Supplier<ListeningSocket.@Nullable Setup> clients) {
         this.clients = clients;
@@ -31,6 +33,8 @@ final class ClientSniffer extends ChannelInboundHandlerAdapter {
         ListeningSocket.Setup setup =
                 message instanceof ByteBuf bytes && isPreface(bytes) ? clients.get() : null;
         if (setup != null) {
+            // Replace the HTTP/1.1 handlers, which all come after this one, with those for a
+            // client.
             while (!equals(ctx.pipeline().last())) {
                 ctx.pipeline().removeLast();
             }

@@ -9,10 +9,16 @@ import org.jspecify.annotations.Nullable;
 
 /** The connections of a {@link PeerHttp} that wait for another request. Thread-safe. */
 public final class IdleConnections {
-    /** More than a store's lease calls use at a time, so that each burst finds them again. */
+    /**
+     * This is more than the lease requests of one store can use at a time, so that a burst of them
+     * finds the connections of the previous burst again.
+     */
     private static final int CONNECTIONS_MAX = 512;
 
-    /** Members close an idle connection after five seconds, but a lost host closes nothing. */
+    /**
+     * When to close an idle connection. The other member normally closes it after five seconds, but
+     * a lost host closes nothing.
+     */
     private static final long IDLE_SECONDS_MAX = 10;
 
     private record Idle(PeerUrl url, Channel channel, Future<?> expiry) {}
@@ -30,13 +36,13 @@ public final class IdleConnections {
         }
     }
 
-    /** Removes an open connection to the address; null if there is none. */
+    /** Removes and returns an open connection to the URL; null if there is none. */
     synchronized @Nullable Channel take(PeerUrl url) {
         for (var each = all.iterator(); each.hasNext(); ) {
             Idle idle = each.next();
             if (idle.url().equals(url)) {
                 each.remove();
-                idle.expiry().cancel(false);
+                idle.expiry().cancel(/* mayInterruptIfRunning= */ false);
                 if (idle.channel().isActive()) {
                     return idle.channel();
                 }

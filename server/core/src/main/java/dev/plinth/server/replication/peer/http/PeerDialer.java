@@ -43,16 +43,16 @@ public record PeerDialer(
                 Endpoint server, boolean isSecure, EventLoop loop, Sockets.SetUp setUp);
     }
 
-    /** Creates a dialer for the ordinary paths. */
+    /** Creates a dialer without a path prefix and without a shared pool of connections. */
     public PeerDialer(
             EventLoopGroup group,
             Connector connector,
             @Nullable ClientTls tls,
             PeerTimeouts timeouts) {
-        this(group, connector::connect, tls, timeouts, "", null);
+        this(group, connector::connect, tls, timeouts, /* pathPrefix= */ "", /* shared= */ null);
     }
 
-    /** Creates a dialer for loops on Java's selector that uses no proxy, and default timeouts. */
+    /** Creates a dialer for NIO event loops, with no proxy and with the default timeouts. */
     public PeerDialer(
             EventLoopGroup group,
             Class<? extends Channel> channel,
@@ -62,18 +62,28 @@ public record PeerDialer(
                 group,
                 new Connector(
                         RouteResolver.DIRECT,
-                        new Sockets(channel, NioDomainSocketChannel.class, connectMillis, null),
-                        null),
+                        new Sockets(
+                                channel,
+                                NioDomainSocketChannel.class,
+                                connectMillis,
+                                /* source= */ null),
+                        /* onBypass= */ null),
                 tls,
                 PeerTimeouts.DEFAULT);
     }
 
-    /** A dialer whose users share idle connections, also with those of {@link #under}. */
+    /**
+     * Returns a copy of this dialer with a pool of idle connections. All its users share that pool,
+     * as do the dialers that {@link #under} derives from it.
+     */
     public PeerDialer sharingConnections() {
         return new PeerDialer(group, connector, tls, timeouts, pathPrefix, new IdleConnections());
     }
 
-    /** A dialer for the paths below a prefix. A member that does not serve it is unreachable. */
+    /**
+     * Returns a copy of this dialer that puts a prefix before each path. A member that does not
+     * serve the prefix counts as unreachable.
+     */
     public PeerDialer under(String prefix) {
         return new PeerDialer(group, connector, tls, timeouts, prefix, shared);
     }
@@ -83,7 +93,10 @@ public record PeerDialer(
         return group.next();
     }
 
-    /** Connects. The handler receives HTTP objects. Cancelling the future gives up. */
+    /**
+     * Opens a connection, whose decoded HTTP responses go to the handler. Cancelling the future
+     * aborts the attempt.
+     */
     public Future<Channel> connect(PeerUrl url, EventLoop loop, ChannelHandler handler) {
         if (url.isSecure() && tls == null) {
             return loop.newFailedFuture(

@@ -81,7 +81,7 @@ public final class PeerExchange {
 
     /** Responds with success and no body. */
     public void done() {
-        send(204, "", new byte[0], HttpUtil.isKeepAlive(request));
+        send(204, /* type= */ "", new byte[0], HttpUtil.isKeepAlive(request));
     }
 
     /** Responds with an error in plain text. */
@@ -90,10 +90,17 @@ public final class PeerExchange {
         respond(status, TEXT, text + "\n");
     }
 
-    /** Responds with an error and ignores the rest of the peer's data. */
+    /**
+     * Responds with an error and then closes the connection, which discards the rest of the peer's
+     * data.
+     */
     public void refuseAndClose(int status, String text) {
         responseHeader("X-Content-Type-Options", "nosniff");
-        send(status, TEXT, (text + "\n").getBytes(StandardCharsets.UTF_8), false);
+        send(
+                status,
+                TEXT,
+                (text + "\n").getBytes(StandardCharsets.UTF_8),
+                /* isKeptAlive= */ false);
     }
 
     /** Responds that the method is not allowed. */

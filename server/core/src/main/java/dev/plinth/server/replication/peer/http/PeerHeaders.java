@@ -25,7 +25,7 @@ public final class PeerHeaders {
 
     /**
      * In a request, the position in the database at which the body continues; in a response, how
-     * much was received. This is our own header too.
+     * many bytes were received. This header of snapshot transfers is our own too.
      */
     public static final String OFFSET = "X-Plinth-Snapshot-Offset";
 
@@ -35,6 +35,7 @@ public final class PeerHeaders {
      */
     public static final String ACCESS = "X-Plinth-Access";
 
+    /** The value of the header {@link #ACCESS}. */
     public static final String ACCESS_LEVEL = "1";
 
     public static final String INCOMPATIBLE_VERSION = "incompatible version";
@@ -43,7 +44,10 @@ public final class PeerHeaders {
     /** The oldest cluster version that current releases support. */
     private static final String OLDEST_CLUSTER = "3.0.0";
 
-    /** The version of a sender without the header: it is older than all that we support. */
+    /**
+     * The version that is assumed if a version header is missing. It is older than all that we
+     * support.
+     */
     private static final String ABSENT_VERSION = "2.0.0";
 
     private PeerHeaders() {}
@@ -63,14 +67,17 @@ public final class PeerHeaders {
     }
 
     /**
-     * Whether a URL may appear in a header. Anybody with permission to change members can store one
-     * that may not.
+     * Whether a URL may appear in a header. Anybody with permission to change members can store a
+     * URL with characters that a header cannot contain.
      */
     private static boolean isValid(String url) {
         return url.chars().allMatch(c -> c > ' ' && c < 0x7f);
     }
 
-    /** Why to reject the sender, in etcd's words; null if it is acceptable. */
+    /**
+     * Checks the sender's version and cluster ID. If the sender must be rejected, logs a warning
+     * and returns etcd's text for the reason; otherwise returns null.
+     */
     public static @Nullable String refusal(HttpHeaders headers, PeerIdentity self, Log log) {
         String theirs = headers.get(VERSION, ABSENT_VERSION);
         String theirMin = headers.get(CLUSTER_VERSION_MIN, ABSENT_VERSION);
@@ -121,7 +128,7 @@ public final class PeerHeaders {
     }
 
     /**
-     * A position in the database; 0 if the header is missing.
+     * Reads the header {@link #OFFSET}; 0 if it is missing.
      *
      * @throws NumberFormatException if it is invalid
      */

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends HTTP requests to members. Any thread. Results arrive on an event loop.
  *
- * <p>Of the URL, only the scheme and the address count. {@code headers} can add headers to the
- * request, and {@code bytesMax} limits the body of the response.
+ * <p>In the methods that send, only the scheme and the address of {@code url} count, {@code
+ * headers} can add headers to the request, and {@code bytesMax} limits the body of the response.
  */
 public final class PeerHttp {
     /**
@@ -44,9 +44,9 @@ public final class PeerHttp {
     private final PeerDialer dialer;
     private final @Nullable IdleConnections idle;
 
-    /** Sends each request once, on a new connection. */
+    /** Creates a client that sends each request once, on a new connection. */
     public PeerHttp(PeerDialer dialer) {
-        this(dialer, null);
+        this(dialer, /* idle= */ null);
     }
 
     private PeerHttp(PeerDialer dialer, @Nullable IdleConnections idle) {
@@ -55,8 +55,10 @@ public final class PeerHttp {
     }
 
     /**
-     * Keeps connections for further requests, because a handshake costs round trips and holds up an
-     * event loop for milliseconds. Only for requests that do no harm if they arrive twice.
+     * Creates a client that keeps connections for further requests, because a handshake costs round
+     * trips and holds up an event loop for milliseconds. Use it only for requests that do no harm
+     * if they arrive twice, because it repeats a request on a new connection if the kept one turns
+     * out to be dead.
      */
     public static PeerHttp keepingConnections(PeerDialer dialer) {
         IdleConnections shared = dialer.shared();
@@ -86,7 +88,7 @@ public final class PeerHttp {
             long timeoutNanos,
             int bytesMax) {
         return exchange(url, HttpMethod.GET, path, body, headers, bytesMax)
-                .start(timeoutNanos, () -> 0);
+                .start(timeoutNanos, /* moreNanos= */ () -> 0);
     }
 
     /** Sends a POST request. */
@@ -97,14 +99,15 @@ public final class PeerHttp {
             Consumer<HttpHeaders> headers,
             long timeoutNanos,
             int bytesMax) {
-        return post(url, path, body, headers, timeoutNanos, () -> 0, bytesMax);
+        return post(url, path, body, headers, timeoutNanos, /* moreNanos= */ () -> 0, bytesMax);
     }
 
     /**
      * Sends a POST request whose timeout can be extended. If it went out on a kept connection, the
      * first extension also sends it on a new one, and the first response counts.
      *
-     * @param moreNanos is asked each time that the timeout is reached; 0 or less ends the request
+     * @param moreNanos is asked for the extension each time that the timeout is reached; 0 or less
+     *     ends the request
      */
     public CompletableFuture<Response> post(
             PeerUrl url,
@@ -138,8 +141,8 @@ public final class PeerHttp {
     }
 
     /**
-     * Whether the member does not serve the dialer's path prefix at all. Callers would take such a
-     * 404 for the endpoint's own, such as "lease not found".
+     * Whether the member does not serve the dialer's path prefix at all. Callers would mistake such
+     * a 404 for an answer of the endpoint, such as "lease not found".
      */
     private boolean isOutsideOfPrefix(Response response) {
         return response.status() == 404
@@ -152,7 +155,10 @@ public final class PeerHttp {
         private final PeerUrl url;
         private final FullHttpRequest request;
         private final int bytesMax;
+
+        /** The idle connection that the first attempt uses; null if there was none. */
         private final @Nullable Channel kept;
+
         private final EventLoop loop;
         private final CompletableFuture<Response> result = new CompletableFuture<>();
         private boolean hasDialed;
@@ -197,7 +203,8 @@ public final class PeerHttp {
             long more = moreNanos.getAsLong();
             if (more > 0) {
                 planTimeout(more, moreNanos);
-                // A kept connection that the network has lost looks just like a slow member.
+                // Try a new connection too, because a kept one that the network has lost looks just
+                // like a slow member.
                 connectOnce();
                 return;
             }
@@ -210,6 +217,7 @@ public final class PeerHttp {
                     new TimeoutException("no response from " + url + request.uri()));
         }
 
+        /** Sends the request on a new connection, unless this exchange has already opened one. */
         private void connectOnce() {
             if (hasDialed) {
                 return;
@@ -245,6 +253,7 @@ public final class PeerHttp {
 
         private void ended(
                 Channel connection, @Nullable Response response, @Nullable Throwable failure) {
+            // Unheard means that the connection ended before any part of the response arrived.
             if (response != null && isOutsideOfPrefix(response)) {
                 result.completeExceptionally(
                         new IOException(url + " does not serve " + dialer.pathPrefix()));

@@ -58,11 +58,16 @@ public final class PeerListener implements AutoCloseable {
             @Nullable ServerTls tls,
             PeerRequests requests)
             throws IOException {
-        return start(bind(address, group, kind, options), readNanos, tls, requests, () -> null);
+        return start(
+                bind(address, group, kind, options),
+                readNanos,
+                tls,
+                requests,
+                /* clients= */ () -> null);
     }
 
     /**
-     * Binds a socket for other members, which accepts none yet.
+     * Binds a socket for the connections of other members. It accepts no connections yet.
      *
      * @throws IOException if the address cannot be bound
      */
@@ -85,7 +90,8 @@ public final class PeerListener implements AutoCloseable {
     /**
      * Starts accepting on a socket from {@link #bind}.
      *
-     * @param clients returns what serves a gRPC client without TLS; null to refuse it
+     * @param clients returns the setup for a gRPC client that connects to this port without TLS, or
+     *     null to refuse such clients
      */
     public static PeerListener start(
             ListeningSocket socket,
@@ -95,6 +101,7 @@ public final class PeerListener implements AutoCloseable {
             Supplier<ListeningSocket.@Nullable Setup> clients) {
         ChannelGroup connections =
                 new DefaultChannelGroup(socket.channel().eventLoop(), /* stayClosed= */ true);
+        // Limits each read, so that one connection cannot hold up the others on its event loop.
         FairReads reads = new FairReads(READ_BYTES_MIN, READ_BYTES_MAX, new SystemClock());
         socket.accept(connection -> {
             connection.config().setRecvByteBufAllocator(reads);
@@ -121,15 +128,15 @@ public final class PeerListener implements AutoCloseable {
         socket.close();
     }
 
-    /** Also ends the open connections. */
+    /** Closes the listening socket, as {@link #close} does, and also the open connections. */
     public void closeWithConnections() {
         close();
         connections.close().awaitUninterruptibly();
     }
 
     /**
-     * Stops accepting and ends the open connections, so that their clients reach the next listener.
-     * The socket stays bound.
+     * Stops accepting and ends the open connections, so that the other members reconnect. The
+     * socket stays bound, for the next listener that is started on it.
      */
     public void giveWay() {
         socket.pause();

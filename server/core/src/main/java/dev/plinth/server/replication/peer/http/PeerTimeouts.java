@@ -11,7 +11,8 @@ import dev.plinth.server.replication.consensus.MessageReceiver;
 public record PeerTimeouts(long readNanos, long writeNanos) {
     /**
      * The minimum, which is also the default: 5 seconds. Members write something every 1.7 seconds,
-     * so a much shorter timeout would close healthy connections.
+     * so a much shorter timeout would close healthy connections. It equals the longest time that a
+     * forwarded proposal may wait in a socket.
      */
     public static final long NANOS_MIN = MessageReceiver.PROPOSAL_WAIT_NANOS_MAX;
 

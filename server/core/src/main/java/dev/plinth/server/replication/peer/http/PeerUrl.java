@@ -8,8 +8,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * A member's URL for other members, taken apart like in Go. {@link java.net.URI} finds no host in
- * {@code http://etcd_1:2380}, but names with an underscore are common in containers.
+ * A URL at which other members reach a member, split into its parts as Go does it. {@link
+ * java.net.URI} is not used, because it finds no host in {@code http://etcd_1:2380}, but names with
+ * an underscore are common in containers.
  *
  * <p>Every text is accepted, because a member's URLs can be changed to anything. A connection to a
  * malformed one fails, as the host does not exist.
@@ -103,7 +104,10 @@ public record PeerUrl(
         return new Endpoint(scheme, name + ":" + portOrDefault());
     }
 
-    /** What a request names as its host. Always valid in a header, even if this URL is not. */
+    /**
+     * The value for a request's {@code Host} header. It is always valid in a header, even if this
+     * URL is not.
+     */
     public String hostHeader() {
         boolean isValid =
                 !authority.isEmpty() && authority.chars().allMatch(c -> c > ' ' && c < 0x7f);

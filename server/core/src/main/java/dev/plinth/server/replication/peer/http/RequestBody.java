@@ -5,7 +5,7 @@ import java.io.IOException;
 
 /** Receives the body of a request as it arrives, on the connection's event loop. */
 public interface RequestBody {
-    /** A part of the body. Only valid during the call. */
+    /** Receives a part of the body. The buffer is only valid during the call. */
     void content(ByteBuf part) throws IOException;
 
     /** The body is complete. */
@@ -14,7 +14,7 @@ public interface RequestBody {
     /** The connection ended in the middle of the body. */
     default void aborted() {}
 
-    /** Ignores the body, then runs an action. */
+    /** Returns a receiver that discards the body, and runs the action when the body is complete. */
     static RequestBody ignored(Runnable action) {
         return new RequestBody() {
             @Override
