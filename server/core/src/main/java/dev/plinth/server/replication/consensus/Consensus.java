@@ -437,11 +437,14 @@ public final class Consensus implements AutoCloseable {
     /**
      * How much time a new leader adds to the leases. An election can be over in milliseconds, and
      * the old leader may not hear of it. If the old leader is an etcd, it goes on renewing leases
-     * until it has checked its quorum twice. A member that started alone has no such rival. Like
-     * etcd, such a member adds one election timeout for the time in which no one could renew.
+     * until it has checked its quorum twice, even if it has been removed.
+     *
+     * <p>A member that has always been the only voter has no such rival. Like etcd, it adds one
+     * election timeout for the time in which no one could renew.
      */
-    private long leaseExtensionNanos(RaftStatus status) {
-        boolean hasNoRival = isSoleVoter && status.leaderChanges() == 1;
+    private long leaseExtensionNanos() {
+        ClusterView view = parts.membership().view();
+        boolean hasNoRival = view.confState().voters().size() == 1 && view.removed().isEmpty();
         int ticks = settings.electionTicks();
         return (hasNoRival ? ticks : 2L * ticks + ETCD_LATE_TICKS) * settings.tickNanos();
     }
@@ -467,7 +470,7 @@ public final class Consensus implements AutoCloseable {
                         repeatLostProposals(term);
                         RaftStatus status = raft.status();
                         if (status.isLeader() && status.term() == term) {
-                            hooks.leadershipBegun(term, leaseExtensionNanos(status));
+                            hooks.leadershipBegun(term, leaseExtensionNanos());
                         }
                     }
 

@@ -52,6 +52,23 @@ final class RemovalShutdownTest {
         }
     }
 
+    /** If the removed leader is an etcd, it still renews leases for a while. */
+    @Test
+    void memberThatRestartsAloneAfterARemovalProlongsLeasesAsInACluster() {
+        try (MemberCluster cluster = new MemberCluster(dir, 2)) {
+            int removed = cluster.leader();
+            int left = 1 - removed;
+            cluster.remove(removed, removed);
+            cluster.pass(ELECTION_NANOS);
+            cluster.at(left).backend.forceCommit();
+            cluster.restart(left);
+            cluster.pass(ELECTION_NANOS);
+            assertThat(cluster.at(left).consensus.startedAlone()).isTrue();
+            assertThat(cluster.at(left).leaseExtensionNanos)
+                    .isGreaterThan(20 * OneMember.TICK_NANOS);
+        }
+    }
+
     /**
      * The other member is paused when the leader announces the removal, and stays so for several
      * election timeouts.
