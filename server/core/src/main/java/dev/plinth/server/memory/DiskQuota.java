@@ -43,6 +43,14 @@ public interface DiskQuota {
         return false;
     }
 
+    /**
+     * Whether so little room is left that a store which {@link #mustStop} cannot wait until its
+     * quorum can do without it.
+     */
+    default boolean isCritical() {
+        return false;
+    }
+
     /** Keeps a store that stops for {@link #mustStop} from starting again until there is room. */
     default void keepStopped() {}
 

@@ -45,6 +45,7 @@ public final class DiskReserve {
     private volatile long spareBytes = Long.MAX_VALUE;
 
     private volatile boolean isExhausted;
+    private volatile boolean isCritical;
 
     /** Only keyspaces with fewer bytes than this may grow. */
     private volatile long sizeLimit = ANY_SIZE;
@@ -92,6 +93,12 @@ public final class DiskReserve {
         return isExhausted;
     }
 
+    /** Whether less than a sixteenth of the reserve is left. */
+    boolean isCritical() {
+        lookIfDue();
+        return isCritical;
+    }
+
     private void lookIfDue() {
         long now = clock.monotonicNanos();
         if (now - dueNanos >= 0 && looking.tryLock()) {
@@ -115,6 +122,7 @@ public final class DiskReserve {
         long free = status.availableBytes();
         spareBytes = free - reserve;
         isExhausted = free < reserve / 4;
+        isCritical = free < reserve / 16;
         long before = sizeLimit;
         sizeLimit = free >= reserve ? ANY_SIZE : free >= reserve / 2 ? meanBytes() : 0;
         if (before == ANY_SIZE && sizeLimit != ANY_SIZE) {

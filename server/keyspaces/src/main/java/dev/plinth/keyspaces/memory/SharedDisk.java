@@ -161,6 +161,11 @@ final class SharedDisk {
         }
 
         @Override
+        public boolean isCritical() {
+            return data.isCritical();
+        }
+
+        @Override
         public void keepStopped() {
             stopped.add(clusterId);
         }

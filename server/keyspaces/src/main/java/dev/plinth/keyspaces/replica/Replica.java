@@ -74,7 +74,8 @@ public interface Replica extends AutoCloseable {
 
     /**
      * Why it should stop although it still works, such as a damaged page or a full disk; null if it
-     * should not. It goes on until the controller calls {@link #endAsWanted}.
+     * should not. It goes on until the controller calls {@link #endAsWanted}, or until its disk is
+     * about to be full.
      */
     default @Nullable End wantedEnd() {
         return null;

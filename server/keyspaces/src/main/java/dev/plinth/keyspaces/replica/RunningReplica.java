@@ -22,6 +22,7 @@ import dev.plinth.server.config.ConfigException;
 import dev.plinth.server.config.ListenUrl;
 import dev.plinth.server.lifecycle.RunningParts;
 import dev.plinth.server.lifecycle.StartException;
+import dev.plinth.server.memory.DiskQuota;
 import dev.plinth.server.replication.consensus.Consensus;
 import dev.plinth.server.replication.consensus.PeerTransport;
 import dev.plinth.server.replication.maintenance.InternalProposer;
@@ -251,11 +252,18 @@ final class RunningReplica implements Replica {
     /**
      * Tells the controller if the replica should stop. It must not stop by itself: that could cost
      * the group its quorum, which a repair needs too. So until the other replicas have a quorum,
-     * this one serves what it can, like a damaged member.
+     * this one serves what it can, like a damaged member. The exception is a disk that is about to
+     * be full, because that would stop all stores of this member.
      */
     private void checkDamageAndRoom() {
         // A replica must apply every entry, so only its end keeps it from filling the disk.
-        lacksRoom = services().memory().quotas().disk().mustStop();
+        DiskQuota disk = services().memory().quotas().disk();
+        lacksRoom = disk.mustStop();
+        if (lacksRoom && disk.isCritical()) {
+            disk.keepStopped();
+            life.end(End.Kind.FAILED, NO_ROOM);
+            return;
+        }
         End found = findReasonToEnd();
         if (found != null && found.kind() == End.Kind.DAMAGED) {
             settings.wake();

@@ -19,6 +19,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a tenant can take of the disk besides its database. */
 class DiskChargeTest extends OnSmallDisks {
@@ -95,22 +97,29 @@ class DiskChargeTest extends OnSmallDisks {
                 IDLE_TXN.getSuccess(0).getRequestDeleteRange());
     }
 
-    @Test
-    void replicaStopsBeforePutsOfOthersFillItsDisk_andReturnsWhenThereIsRoom() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void replicaStopsBeforePutsOfOthersFillItsDisk_andReturnsWhenThereIsRoom(boolean isAllowed)
+            throws Exception {
         Keyspace shop = TestHost.keyspace("k1", 1, 0, 0);
         Watched leader = found(1, 0);
         var _ = join(host(new SmallDisk(folder.resolve("b")), "b"), shop, 2, leader);
         SmallDisk tight = new SmallDisk(folder.resolve("c"));
         TestHost third = host(tight, "c");
         Watched follower = join(third, shop, 3, leader);
-        tight.leaveFree(20);
+        tight.countOnly(folder.resolve("nothing"));
+        tight.leaveFree(isAllowed ? 7 : 6);
         lookAtDisk(tight, follower);
         TenantClient client = new TenantClient(leader.replica());
         for (int i = 0; i < 16; i++) {
             assertThat(put(client, "k" + i, MIB)).matches(Status::isOk);
         }
-        follower.await(replica -> replica.wantedEnd() != null).replica().endAsWanted();
-        assertThat(follower.replica().end())
+        if (isAllowed) {
+            follower.await(replica -> replica.wantedEnd() != null);
+            assertThat(follower.replica().end()).isNull();
+            follower.replica().endAsWanted();
+        }
+        assertThat(follower.await(replica -> replica.end() != null).replica().end())
                 .extracting(Replica.End::reason)
                 .isEqualTo(RunningReplica.NO_ROOM);
         follower.replica().close();
