@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param followsPolicy whether it enforces the access policy, which release 0.4.0 does not
  * @param files whether it could run the keyspace in question again, if that is deleted
  * @param group null unless a replica of the keyspace in question serves there
+ * @param wantsEnd whether that replica waits for its {@link StopCheck}; false for release 0.4.0
  */
 public record CatalogReport(
         long memberId,
@@ -26,7 +27,8 @@ public record CatalogReport(
         long wallMillis,
         boolean followsPolicy,
         FileState files,
-        @Nullable GroupView group) {
+        @Nullable GroupView group,
+        boolean wantsEnd) {
     /** What a member knows about its files of a deleted keyspace. */
     public enum FileState {
         /** Also stands for a member of release 0.4.0, which does not tell. */
@@ -58,6 +60,9 @@ public record CatalogReport(
             json.add("voters", array(group.voters()));
             json.add("learners", array(group.learners()));
             json.add("removed", array(group.removed()));
+        }
+        if (wantsEnd) {
+            json.addProperty("wantsEnd", true);
         }
         return json.toString();
     }
@@ -91,7 +96,8 @@ public record CatalogReport(
                     json.get("time").getAsLong(),
                     json.has("policy") && json.get("policy").getAsBoolean(),
                     fileState(json),
-                    group);
+                    group,
+                    json.has("wantsEnd"));
         } catch (RuntimeException _) {
             // Gson has a different exception for each way in which a field can be wrong.
             return null;

@@ -15,6 +15,7 @@ import dev.plinth.walio.io.Clock;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -49,6 +50,9 @@ public final class ControllerState implements LocalKeyspaces {
      * What a check has found out about this member's files of each deleted keyspace, by cluster ID.
      */
     private final Map<Long, FileState> deletedFiles = new ConcurrentHashMap<>();
+
+    /** The cluster IDs of the keyspaces whose {@link StopCheck} is under way. */
+    private final Set<Long> stopChecks = ConcurrentHashMap.newKeySet();
 
     private final StartDemands demands = new StartDemands();
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
@@ -182,6 +186,8 @@ public final class ControllerState implements LocalKeyspaces {
      * no keyspace.
      */
     public CatalogReport report(long clusterId) {
+        // Read this first: by the time that a check is over, its replica may have stopped.
+        boolean isChecking = stopChecks.contains(clusterId);
         Replica replica = replicas.get(clusterId);
         boolean serves = replica != null && replica.isAnnounced() && replica.end() == null;
         return new CatalogReport(
@@ -191,7 +197,8 @@ public final class ControllerState implements LocalKeyspaces {
                 clock.wallMillis(),
                 /* followsPolicy= */ true,
                 deletedFiles.getOrDefault(clusterId, FileState.UNCHECKED),
-                replica != null && serves ? groupViewOf.apply(replica) : null);
+                replica != null && serves ? groupViewOf.apply(replica) : null,
+                /* wantsEnd= */ isChecking || (replica != null && replica.wantedEnd() != null));
     }
 
     /**
@@ -241,6 +248,14 @@ public final class ControllerState implements LocalKeyspaces {
     /** Records the running replica of a keyspace; null removes it. */
     void setReplica(long clusterId, @Nullable Replica replica) {
         replicas.compute(clusterId, (_, _) -> replica);
+    }
+
+    void setStopCheck(long clusterId, boolean isUnderWay) {
+        if (isUnderWay) {
+            stopChecks.add(clusterId);
+        } else {
+            stopChecks.remove(clusterId);
+        }
     }
 
     /** Records why a replica does not serve; null removes the reason. */

@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -168,10 +169,30 @@ final class PendingOperations {
      * turn of the controller.
      */
     void survey(Consumer<CatalogSurvey> done) {
+        survey(CompletableFuture::new, done);
+    }
+
+    /** Members that have not responded so long after they were asked count as silent. */
+    void survey(long timeoutNanos, Consumer<CatalogSurvey> done) {
+        survey(
+                () -> {
+                    CompletableFuture<Void> timeout = new CompletableFuture<>();
+                    context.tasks().after(timeoutNanos, () -> timeout.complete(null));
+                    return timeout;
+                },
+                done);
+    }
+
+    private void survey(Supplier<CompletionStage<Void>> timeout, Consumer<CatalogSurvey> done) {
         awaitsAnswer = true;
         context.surveys()
                 .run(
-                        () -> CatalogSurvey.make(context.main(), context.host().peers(), clusterId),
+                        () ->
+                                CatalogSurvey.make(
+                                        context.main(),
+                                        context.host().peers(),
+                                        clusterId,
+                                        timeout.get()),
                         survey -> {
                             done.accept(survey);
                             answered();

@@ -52,7 +52,7 @@ final class ReplicaReconciler {
         this.context = context;
         this.operations = new PendingOperations(clusterId, context);
         this.repair = new Repair(clusterId, context, operations, () -> isInspected = false);
-        this.stopCheck = new StopCheck(context, operations);
+        this.stopCheck = new StopCheck(clusterId, context, operations);
         this.activation = new Activation(context, operations);
         this.cleanup = new ReplicaCleanup(clusterId, context, operations);
     }
@@ -137,8 +137,8 @@ final class ReplicaReconciler {
         if (closing == null) {
             return false;
         }
-        stopCheck.cancel();
         publish(null);
+        stopCheck.cancel();
         operations.close(closing::close);
         return true;
     }

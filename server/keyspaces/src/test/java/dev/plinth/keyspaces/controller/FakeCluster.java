@@ -52,6 +52,8 @@ final class FakeCluster implements Clock {
             CompletableFuture<Void> done,
             long deadlineNanos) {}
 
+    private record Arrival(long nanos, CompletableFuture<Void> done) {}
+
     final SplittableRandom random;
     final Log log =
             new Log(
@@ -75,6 +77,7 @@ final class FakeCluster implements Clock {
     private final List<Entry> proposed = new ArrayList<>();
     private final List<Entry> awaited = new ArrayList<>();
     private final List<Runnable> requests = new ArrayList<>();
+    private final List<Arrival> arrivals = new ArrayList<>();
     private final List<FakeMember> crashed = new ArrayList<>();
     private final List<String> violations = new ArrayList<>();
     private final Set<Long> expired = new HashSet<>();
@@ -181,6 +184,16 @@ final class FakeCluster implements Clock {
             }
             response.completeExceptionally(new IOException("connection refused"));
         });
+        for (FakeMember each : members) {
+            if (url.equals("http://" + each.id) && each.latencyMillis > 0) {
+                CompletableFuture<Void> arrived = new CompletableFuture<>();
+                arrivals.add(
+                        new Arrival(
+                                nanos + TimeUnit.MILLISECONDS.toNanos(each.latencyMillis),
+                                arrived));
+                return arrived.thenCompose(_ -> response);
+            }
+        }
         return response;
     }
 
@@ -252,7 +265,13 @@ final class FakeCluster implements Clock {
                 pass = Math.min(pass, each.up().controller.idleNanosMax());
             }
         }
+        for (Arrival each : arrivals) {
+            pass = Math.min(pass, each.nanos() - nanos);
+        }
         nanos += pass;
+        List<Arrival> due = arrivals.stream().filter(each -> each.nanos() == nanos).toList();
+        arrivals.removeAll(due);
+        due.forEach(each -> each.done().complete(null));
         for (Entry entry : List.copyOf(awaited)) {
             if (entry.deadlineNanos() <= nanos) {
                 entry.done().completeExceptionally(RefusedException.of(EtcdError.TIMEOUT));

@@ -49,6 +49,8 @@ final class FakeGroup {
     final Map<Long, Running> running = new TreeMap<>();
     boolean promotes = true;
     boolean losesProbes;
+    boolean isElecting;
+    int probes;
     long lastIndex = 1;
 
     /** The replicas whose disks hang, with the last entry that each has stored. */
@@ -100,7 +102,8 @@ final class FakeGroup {
                                     case "isStalled" -> one.isStalled;
                                     case "isInContact" -> running.containsKey((Long) arguments[0]);
                                     case "probe" -> {
-                                        lastIndex += losesProbes ? 0 : 1;
+                                        probes++;
+                                        lastIndex += losesProbes || isElecting ? 0 : 1;
                                         yield one;
                                     }
                                     case "update" -> {
@@ -137,7 +140,7 @@ final class FakeGroup {
                 voters.stream()
                         .filter(id -> running.containsKey(id) && running.get(id).end == null)
                         .toList();
-        return up.size() * 2 > voters.size() ? up.getFirst() : 0;
+        return !isElecting && up.size() * 2 > voters.size() ? up.getFirst() : 0;
     }
 
     GroupView view(long replicaId) {

@@ -124,6 +124,9 @@ final class FakeMember {
     /** Whether questions get neither a response nor an error from it. */
     boolean isSilent;
 
+    /** How long its response to a question, or the error, takes to arrive. */
+    long latencyMillis;
+
     /** Whether its work on files, and the closing of its replicas, has to wait. */
     boolean holdsJobs;
 
