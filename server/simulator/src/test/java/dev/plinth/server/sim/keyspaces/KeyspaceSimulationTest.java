@@ -125,7 +125,7 @@ class KeyspaceSimulationTest {
         /** A report is trusted: a replica stops because another, whose disk hangs, serves. */
         HUNG_REPLICA_COUNTS(
                 "progress",
-                17,
+                27,
                 "keyspaces.controller.StopCheck",
                 "hasStored",
                 atStart(code -> code.iconst_1().ireturn())),
