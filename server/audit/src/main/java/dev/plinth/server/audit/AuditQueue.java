@@ -23,9 +23,9 @@ import java.util.function.LongSupplier;
  * they were takes their place.
  *
  * <p>That limit is for the main store. All keyspaces share a second limit, which is twice as high.
- * A keyspace's line is accepted while that keyspace has fewer bytes waiting than are still free
- * under the shared limit. The first few KiB of each keyspace in a batch are always accepted. So a
- * keyspace that floods the log loses only its own lines.
+ * A keyspace may add lines until its own backlog equals the space that is still free, so one
+ * keyspace alone can fill at most half of that limit. The first few KiB of each keyspace in a batch
+ * are always accepted. So a keyspace that floods the log loses only its own lines.
  */
 final class AuditQueue {
     static final int WAITING_BYTES_MAX = 4 << 20;

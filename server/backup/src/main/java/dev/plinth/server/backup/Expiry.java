@@ -25,8 +25,11 @@ import org.jspecify.annotations.Nullable;
  * Lists a backup's target once, and works out which objects can be deleted, because no restore
  * within the retention needs them. {@link Retention} deletes them.
  *
- * <p>A <em>segment</em> is a folder with full copies and changes of one cluster. A copy is stored
- * in parts, and a <em>run</em> is a series of parts with the same ID.
+ * <p>A <em>segment</em> is a folder with full copies and changes of one cluster. Its <em>label</em>
+ * says which cluster wrote it, and which segments that cluster had seen. A <em>history</em> is a
+ * chain of segments, and a <em>stretch</em> is the part of a segment that belongs to a history. A
+ * copy is stored in parts, and a <em>draft</em> describes a copy that is not finished. A
+ * <em>run</em> is the parts that one member wrote in a row, so a copy that was resumed has several.
  *
  * <p>A copy that stays keeps all changes since its start. The object that marks a copy as complete
  * is deleted before its parts, so an interruption leaves no copy that looks complete but is not.
@@ -64,7 +67,7 @@ final class Expiry {
     private final SegmentListing listing;
     private final long nowMillis;
     private final long retentionStartMillis;
-    private final long abandonedMillis;
+    private final long abandonedBeforeMillis;
 
     Expiry(WriterSession session, Archive archive, BackupContext context) {
         this.session = session;
@@ -73,7 +76,7 @@ final class Expiry {
         this.listing = new SegmentListing(archive);
         this.nowMillis = context.clock().wallMillis();
         this.retentionStartMillis = nowMillis - context.schedule().retentionMillis();
-        this.abandonedMillis = nowMillis - context.pace().beatsMillis(ABANDONED_BEATS);
+        this.abandonedBeforeMillis = nowMillis - context.pace().beatsMillis(ABANDONED_BEATS);
     }
 
     /**
@@ -120,7 +123,7 @@ final class Expiry {
             // last, unless it is so new that its first copy may be in progress.
             Long afterIndex = needed.get(segment.name());
             boolean mayAwaitCopy =
-                    segment.copies().isEmpty() && endMillis(segment) > abandonedMillis;
+                    segment.copies().isEmpty() && endMillis(segment) > abandonedBeforeMillis;
             if (afterIndex != null || !mayAwaitCopy) {
                 plan.add(namesOf(leftovers(segment.name(), neededRuns, finishedRuns)));
                 plan.add(deltas(segment.name(), afterIndex == null ? Long.MAX_VALUE : afterIndex));
@@ -150,7 +153,7 @@ final class Expiry {
             lastWriteMillisByHistory.merge(
                     listing.history(segment).name(), endMillis(segment), Math::max);
         }
-        long forgottenMillis = Math.min(retentionStartMillis, nowMillis - FOREIGN_MILLIS);
+        long forgottenBeforeMillis = Math.min(retentionStartMillis, nowMillis - FOREIGN_MILLIS);
         List<Segment> managed = new ArrayList<>();
         Set<Segment> neededByOthers = new HashSet<>();
         for (Segment segment : listing.segments()) {
@@ -158,9 +161,9 @@ final class Expiry {
             if (past.contains(segment)
                     || segment.label() == null
                     || lastWriteMillisByHistory.getOrDefault(history.name(), nowMillis)
-                            < forgottenMillis) {
+                            < forgottenBeforeMillis) {
                 managed.add(segment);
-            } else if (endMillis(segment) >= forgottenMillis) {
+            } else if (endMillis(segment) >= forgottenBeforeMillis) {
                 // Its cluster may still run, and needs what it wrote before its restarts.
                 history.stretches().forEach(stretch -> neededByOthers.add(stretch.segment()));
             }
@@ -182,8 +185,9 @@ final class Expiry {
         if (!listing.succeeds(later, earlier)) {
             return listing.overtakes(listing.segment(session.segment), earlier);
         }
-        // If it ends at a higher index, this cluster may have been restored from it. Then it only
-        // counts once its cluster has been silent for a while.
+        // label.own() is the entry that the writer of "later" proposed for its label. If "earlier"
+        // ends beyond that entry, it may belong to the cluster that this one was restored from. It
+        // is then our past only once that cluster has been silent for a while.
         return earlier.endIndex() <= label.own().index()
                 || endMillis(earlier) < nowMillis - context.pace().beatsMillis(SILENT_BEATS);
     }
@@ -218,8 +222,8 @@ final class Expiry {
             if (millis <= retentionStartMillis) {
                 first = i;
             } else if (millis <= nowMillis) {
-                // A copy from the future does not end the loop: its time is wrong, and must not
-                // keep all later copies until then.
+                // This is the first copy within the retention. A copy that is dated in the future
+                // is skipped instead, because stopping there would keep later copies from expiring.
                 break;
             }
         }
@@ -243,8 +247,8 @@ final class Expiry {
                 afterIndex = Math.min(afterIndex, running.start().index());
             }
             if (afterIndex != Long.MAX_VALUE) {
-                // One index earlier, because a copy may lie in the segment that ends with its
-                // start.
+                // Also keep a segment that ends exactly at afterIndex, because it may hold the
+                // copy.
                 for (BackupHistory.Stretch stretch : history.since(afterIndex - 1)) {
                     needed.merge(stretch.segment().name(), afterIndex, Math::min);
                 }
@@ -259,14 +263,14 @@ final class Expiry {
         List<String> names = new ArrayList<>();
         for (String id : archive.drafts(segment)) {
             if (finished.contains(id)
-                    || (!needed.contains(id) && Ids.isOlder(id, abandonedMillis))) {
+                    || (!needed.contains(id) && Ids.isOlder(id, abandonedBeforeMillis))) {
                 names.add(CopyDraft.name(segment, id));
             }
         }
         for (Archive.Part part : archive.parts(segment)) {
             if (!needed.contains(part.run())
                     && (finished.contains(part.run())
-                            || Ids.isOlder(part.run(), abandonedMillis))) {
+                            || Ids.isOlder(part.run(), abandonedBeforeMillis))) {
                 names.add(part.name());
             }
         }

@@ -20,8 +20,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connects {@link MembershipController} with a server's peer port and a thread, once there are
- * keyspaces.
+ * Runs the {@link MembershipController}, which keeps the keyspaces' raft groups in step with the
+ * cluster's members, once there are keyspaces. This class gives it a thread, serves this member's
+ * report on its replicas at the peer port, and fetches the reports of the other members.
  */
 public final class MembershipEndpoint {
     private static final int REPORT_BYTES_MAX = 4 << 20;
@@ -40,8 +41,8 @@ public final class MembershipEndpoint {
     }
 
     /**
-     * Adds the peer route for reports, and starts nothing. Call this in {@code
-     * MemberExtension.attach}.
+     * Adds the peer route at which other members fetch the report of this member, and starts
+     * nothing. Call this in {@code MemberExtension.attach}.
      */
     public static MembershipEndpoint attach(RunningMember member) {
         MembershipEndpoint endpoint = new MembershipEndpoint(member);

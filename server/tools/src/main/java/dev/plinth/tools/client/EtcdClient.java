@@ -174,7 +174,7 @@ public final class EtcdClient implements AutoCloseable {
                 RouteResolver.of(System.getenv()),
                 settings.tls(),
                 logsIn ? new EngineSettings.User(settings.user(), settings.password()) : null,
-                /* token= */ null, // gets its tokens from the login
+                /* token= */ null, // headers() sends a token that the flags name
                 Duration.ofNanos(settings.dialTimeoutNanos()),
                 Duration.ofNanos(settings.keepAliveTimeNanos()),
                 Duration.ofNanos(settings.keepAliveTimeoutNanos()),
@@ -184,8 +184,10 @@ public final class EtcdClient implements AutoCloseable {
                 settings.maxReceiveBytes() == 0 ? Integer.MAX_VALUE : settings.maxReceiveBytes(),
                 /* spreadsCalls= */ mayGainServers || endpoints.size() > 1,
                 /* checksHealth= */ false,
-                /* callbacks= */ null, // they run on the connection's thread
-                Runnable::run); // work that may block runs on the thread that needs it
+                // Without an executor for callbacks, they run on the connection's thread.
+                /* callbacks= */ null,
+                // The executor for work that may block is the calling thread.
+                Runnable::run);
     }
 
     private static <T> T await(CompletableFuture<T> response) throws CallFailure {
@@ -284,8 +286,10 @@ public final class EtcdClient implements AutoCloseable {
             Reader<A, X> reader)
             throws CallFailure, X {
         CallOptions options = CallOptions.DEFAULT.withWaitForReady().withDeadline(deadline);
+        Channel channelWithToken = direct();
         BlockingClientCall<Q, A> call =
-                ClientCalls.blockingV2ServerStreamingCall(direct(), method, options, request);
+                ClientCalls.blockingV2ServerStreamingCall(
+                        channelWithToken, method, options, request);
         try {
             for (A response = call.read(); response != null; response = call.read()) {
                 reader.read(response);

@@ -38,8 +38,9 @@ final class BackupFindings {
         if (votersWithoutBackup.isEmpty() || withBackup.isEmpty()) {
             return List.of();
         }
-        // Only followers report BACKUP_BY_LEADER. If all members with the flag do, none of them
-        // leads.
+        // A follower with --backup-url reports BACKUP_BY_LEADER. If every member with that flag is
+        // a
+        // follower, then none of the examined members makes the backup.
         String names = String.join(", ", votersWithoutBackup.stream().sorted().toList());
         return List.of(
                 Diagnosis.of(
