@@ -20,7 +20,7 @@ import java.util.random.RandomGenerator;
  * @param number the number of the round, counted from 1
  * @param members the number of members, including the replicas
  * @param replicas how many of the members, the last ones, are read replicas without a vote
- * @param drawForeignMembers indexes of the members that run another program, such as etcd
+ * @param foreignMembers indexes of the members that run another program, such as etcd
  * @param smallDisk index of the member whose disk can be filled, or {@link TortureCluster#NONE}
  * @param freezesDisks whether the disks of the other members can be frozen
  * @param isSecure whether clients and peers use TLS

@@ -118,7 +118,7 @@ public final class LogReplay {
                         entry.dataArray(),
                         entry.dataOffset(),
                         entry.dataLength(),
-                        /* newer= */ true);
+                        /* isNew= */ true);
             }
         } catch (RuntimeException e) {
             backend.abandonEntry();

@@ -127,7 +127,8 @@ public final class RequestHead {
      */
     public Http2Headers copy() {
         Http2Headers copy =
-                new DefaultHttp2Headers(/* validate= */ true, /* validateValues= */ true, size);
+                new DefaultHttp2Headers(
+                        /* validateNames= */ true, /* validateValues= */ true, size);
         for (int i = 0; i < size; i++) {
             copy.add(name(i), value(i));
         }
