@@ -7,8 +7,11 @@ import dev.plinth.raft.ProgressStatus;
 import dev.plinth.raft.ReplicationState;
 import dev.plinth.raft.Status;
 import dev.plinth.raft.StorageException;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +28,9 @@ final class Liveness {
     private static final int ELECTIONS_MAX = 200;
 
     private final Simulation simulation;
+
+    /** The IDs of the members that {@link #stopDisruptiveMembers} has stopped for good. */
+    private final Set<Long> retired = new HashSet<>();
 
     Liveness(Simulation simulation) {
         this.simulation = simulation;
@@ -58,6 +64,10 @@ final class Liveness {
                 if (mayBeDeaf() || isStranded()) {
                     return;
                 }
+                if (stopDisruptiveMembers()) {
+                    await();
+                    return;
+                }
                 throw new Violation(
                         "liveness", "no working cluster after healing: " + simulation.members());
             }
@@ -81,7 +91,9 @@ final class Liveness {
     private void tendMembership() {
         SimMember leader = leader();
         if (leader == null) {
-            simulation.members().forEach(simulation::restart);
+            simulation.members().stream()
+                    .filter(member -> !retired.contains(member.id()))
+                    .forEach(simulation::restart);
             return;
         }
         Status status = leader.raw().status();
@@ -99,6 +111,38 @@ final class Liveness {
                 && !status.confState().autoLeave()) {
             leader.proposeConfChange(ConfChangeV2.LEAVE_JOINT);
         }
+    }
+
+    /**
+     * Stops the removed members that may prevent an election, and returns whether there were any.
+     *
+     * <p>Without pre-vote, a member that has missed its removal raises the terms of the voters that
+     * it knows. They then ignore a newer voter, which it does not know, for its lower term. etcd's
+     * library does the same; both servers refuse the messages of a removed member.
+     */
+    private boolean stopDisruptiveMembers() {
+        if (leader() != null || simulation.options().preVote()) {
+            return false;
+        }
+        List<SimMember> running = simulation.members().stream().filter(SimMember::isUp).toList();
+        ConfState newest =
+                running.stream()
+                        .max(Comparator.comparingLong(SimMember::applied))
+                        .orElseThrow()
+                        .conf();
+        List<SimMember> voters =
+                running.stream().filter(member -> votes(member.id(), newest)).toList();
+        boolean hasStopped = false;
+        for (SimMember member : running) {
+            boolean campaigns = votes(member.id(), member.conf());
+            boolean isAsked = voters.stream().anyMatch(voter -> votes(member.id(), voter.conf()));
+            if (campaigns && !isAsked && !voters.contains(member) && retired.add(member.id())) {
+                simulation.note(member.id(), "stopped: it was removed, and keeps campaigning");
+                member.stop();
+                hasStopped = true;
+            }
+        }
+        return hasStopped;
     }
 
     /**
