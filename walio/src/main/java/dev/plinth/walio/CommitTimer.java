@@ -17,8 +17,8 @@ final class CommitTimer {
     private volatile long lastStartedNanos = NONE;
 
     void start(long nowNanos) {
-        startedNanos =
-                nowNanos == NONE ? 1 : nowNanos; // 0 means NONE; an error of 1 ns does not matter
+        // 0 means NONE; an error of 1 ns does not matter.
+        startedNanos = nowNanos == NONE ? 1 : nowNanos;
     }
 
     void stop() {

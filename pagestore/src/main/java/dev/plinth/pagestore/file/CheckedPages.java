@@ -72,9 +72,8 @@ public final class CheckedPages {
 
     /** Makes every page need a new check. */
     public void clear() {
-        isUsed =
-                false; // before the bits, so that a concurrent add is either cleared or runs the
-                       // callback
+        // Before the bits, so that a concurrent add is either cleared or runs the callback.
+        isUsed = false;
         long[] current = words;
         for (int i = 0; i < current.length; i++) {
             WORD.setOpaque(current, i, 0L);

@@ -49,9 +49,8 @@ public record MetaPage(Meta fields, Meta.Validity validity, String finding) {
         private Meta applyTo(Meta meta) {
             return new Meta(
                     Objects.requireNonNullElse(pageSize, meta.pageSize()),
-                    PageHeader
-                            .META, // the flags: they have no meaning, but bbolt's repair writes
-                                   // this value
+                    // The flags: they have no meaning, but bbolt's repair writes this value.
+                    PageHeader.META,
                     Objects.requireNonNullElse(root, meta.root()),
                     root == null ? meta.rootSequence() : 0,
                     Objects.requireNonNullElse(freelist, meta.freelist()),

@@ -4,8 +4,8 @@ import dev.plinth.raft.Entry;
 import dev.plinth.raft.Message;
 import dev.plinth.raft.RaftException;
 import dev.plinth.raft.RawNode;
-import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.agent.AgentWaker;
+import dev.plinth.server.agent.MpscQueue;
 import dev.plinth.server.observability.Log;
 import java.util.List;
 
